@@ -252,7 +252,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Runs the waiting queries and proposes the pending updates, then returns all effects since the last call. */
   override takeEffects(): Effect[] {
-    this.execution.runtime.queries.afterInputs();
+    this.execution.runtime.queries?.afterInputs();
     return super.takeEffects() as Effect[];
   }
 

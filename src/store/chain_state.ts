@@ -1,5 +1,4 @@
 import { Batch } from "./batch.ts";
-import type { KeyChange } from "./rows/changes.ts";
 import { Contents } from "./rows/contents.ts";
 import { INTERRUPTED_STEP, type StepStatus } from "./step_status.ts";
 import type { Draft } from "../common/draft.ts";
@@ -8,7 +7,7 @@ import { CommandWriter } from "../machine/run/commands/command_writer.ts";
 import type { DataVersion } from "../machine/deploys/data_version.ts";
 import { Call, isCommand, isQuery } from "../machine/run/call.ts";
 import { LeaseClock } from "./lease_clock.ts";
-import { DEFAULT_QUOTA_BYTES } from "./limits.ts";
+import { ALL_VALUES, DEFAULT_QUOTA_BYTES } from "./limits.ts";
 import { MachineRunner } from "../machine/run/machine_runner.ts";
 import type { Members } from "./members.ts";
 import { type Head, MISSING, type Snapshot } from "./snapshot.ts";
@@ -64,7 +63,6 @@ export class ChainState {
    */
   changedIn: number = -1;
   #writer: DirectWriter;
-  #announced: readonly KeyChange[] = [];
   #saved: Snapshot | null = null;
   #head: Snapshot | null = null;
   #version = PROTOCOL_VERSION;
@@ -81,7 +79,8 @@ export class ChainState {
     if (program === null) return;
     program.readAtNode = (key) => {
       if (this.stepStatus === "interrupted") throw new Error(INTERRUPTED_STEP);
-      return this.read(key);
+      if (isQuery(key)) return this.query(new Call("query", key));
+      return key === ALL_VALUES ? this.store.readAll() : this.store.read(key);
     };
   }
 
@@ -155,15 +154,6 @@ export class ChainState {
     return this.store.contents;
   }
 
-  /**
-   * The last entry's plain writes that have changed no row.
-   *
-   * @internal
-   */
-  get announced(): readonly KeyChange[] {
-    return this.#announced;
-  }
-
   /** Applies the entry that the instance chose. */
   apply(entry: Entry, instanceNumber: number): UpdateResult[] {
     const { members = [], updates = [], now = 0, idleUpTo, clusterId, lease } = entry;
@@ -175,7 +165,7 @@ export class ChainState {
     // Proposers estimate the time independently, and cluster time must not go backwards.
     this.now = Math.max(now, this.now);
     if (this.#commands !== null) this.#commands.shortage = entry.shortage;
-    this.#announced = store.beginEntry();
+    store.beginEntry();
     const revisionOf = (position: number): number => this.revisionAt(instanceNumber, position);
     const results = new Batch(this, updates, instanceNumber, revisionOf, entry.outputs).apply(this.#writer);
     // Leases expire after the updates, so that a renewal in the same entry prevents the expiry.
@@ -200,14 +190,13 @@ export class ChainState {
   }
 
   /**
-   * Returns the value for a key before this instance, or the answer to a query. Throws if it cannot be read. `now` is
-   * the time of a query, and `reads` records the rows that it reads. A node passes the query as `parsed` too.
+   * Returns the answer to a query before this instance, at the time `now`, or throws what the machine has thrown.
+   * `reads` records the rows that it reads. The state must have a machine.
    *
    * @internal
    */
-  read(key: string, instanceNumber = 0, now: number = this.now, reads?: ReadSet, parsed?: Call): string | null {
-    if (this.#commands === null || !isQuery(key)) return this.store.read(key);
-    return this.#commands.keyed.query(parsed ?? new Call("query", key), { instanceNumber, position: 0, now }, reads);
+  query(call: Call, instanceNumber = 0, now: number = this.now, reads?: ReadSet): string | null {
+    return this.#commands!.keyed.query(call, { instanceNumber, position: 0, now }, reads);
   }
 
   /** Returns a snapshot with all keys, which is cached until the next `apply`. A host with its own `Store` saves it. */

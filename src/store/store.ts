@@ -1,8 +1,7 @@
-import { type Change, isKeyChange, type KeyChange, type StoredLease, weightOf } from "./rows/changes.ts";
+import { type Change, isKeyChange, type StoredLease, weightOf } from "./rows/changes.ts";
 import { Contents } from "./rows/contents.ts";
 import type { History } from "./rows/history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./rows/listing.ts";
-import { ALL_VALUES } from "./limits.ts";
 import { valueBytes } from "./sizes.ts";
 import type { Command } from "./state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
@@ -52,7 +51,6 @@ export class Store {
   /** Replaced as a whole by a transfer. */
   contents: Contents = new Contents();
   #revisions: Omit<StoreState, "leases"> = EMPTY;
-  #announced: KeyChange[] = [];
   /** What the current entry has changed so far, and its weight. */
   #committed: Change[] = [];
   #committedWeight = 0;
@@ -84,12 +82,10 @@ export class Store {
     return this.#committedWeight;
   }
 
-  /** Starts an entry. Returns the list in which `announce` will collect its writes. */
-  beginEntry(): readonly KeyChange[] {
+  beginEntry(): void {
     this.#committed = [];
     this.#committedWeight = this.wastedWeight = 0;
     this.#lastRevision = -Infinity;
-    return this.#announced = [];
   }
 
   /** Adds the changes of the entry to the history. */
@@ -101,12 +97,14 @@ export class Store {
     }
   }
 
-  /** Returns the value of a key, or for `ALL_VALUES` a JSON object of all keys and values. Throws if it is binary. */
+  /** Returns a JSON object of all named keys that hold text, in the order of their creation. */
+  readAll(): string {
+    const shown = this.rows.list.filter((row) => row[0] !== "" && !attributesOf(row).binary);
+    return JSON.stringify(Object.fromEntries(shown.sort((a, b) => createRevisionOf(a) - createRevisionOf(b))));
+  }
+
+  /** Returns the value of a key. Throws if it is binary. */
   read(key: string): string | null {
-    if (key === ALL_VALUES) {
-      const shown = this.rows.list.filter((row) => row[0] !== "" && !attributesOf(row).binary);
-      return JSON.stringify(Object.fromEntries(shown.sort((a, b) => createRevisionOf(a) - createRevisionOf(b))));
-    }
     const row = this.rows.get(key);
     if (attributesOf(row).binary) throw new Error("the value is binary: read it with paxos kv get");
     return row?.[1] ?? null;
@@ -254,11 +252,6 @@ export class Store {
       (revision % POSITIONS === POSITIONS - 1 || !Number.isSafeInteger(revision));
     invariant(revision > this.#lastRevision || mayRepeat, "revisions rise within an entry");
     this.#lastRevision = revision;
-  }
-
-  /** Reports a write to watchers although it has changed no row. */
-  announce(key: string, value: string | null, revision: number): void {
-    this.#announced.push([key, value, instanceOf(revision), revision % POSITIONS] as KeyChange);
   }
 
   rollBack(): void {

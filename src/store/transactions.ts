@@ -37,7 +37,7 @@ const TOMBSTONE_BYTES = 30;
 export function applyUpdate(writer: Writer, update: Write): Outcome | Refusal {
   const { store } = writer;
   const before = { rowBytes: store.rows.bytes, leaseBytes: store.leases.bytes, keys: store.rows.size };
-  const { steps, key = "" } = update;
+  const { steps } = update;
   let outcome: Outcome | Refusal;
   try {
     outcome = steps === undefined ? writer.write(update) : runSteps(writer, steps) ?? APPLIED;
@@ -49,10 +49,6 @@ export function applyUpdate(writer: Writer, update: Write): Outcome | Refusal {
   const provisional = store.provisional(writer.revision);
   const reason = exceededLimit(writer, update, before, provisional) ?? writer.objection?.(before) ?? null;
   if (reason !== null) return rollBack(store, update, reason);
-  // Watchers hear of every plain write, even if its key did not exist.
-  if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
-    store.announce(key, update.value, writer.revision);
-  }
   store.commit(writer.revision, provisional);
   return outcome;
 }

@@ -46,7 +46,7 @@ systemTest("backup --local works without a quorum", async () => {
   const config = await bootstrap(servers, "lost");
   const file = `${servers.directory}/values.json`;
   await (await servers.client()).propose("v", { key: "k", node: "C" });
-  await servers.until("C has the value", () => servers.running.get("C")!.node.state.read("k") === "v");
+  await servers.until("C has the value", () => servers.running.get("C")!.node.state.store.read("k") === "v");
   await servers.stop("A");
   await servers.stop("B");
   const failed = await paxos(["backup", file, "--config", config, "--timeout", "0.2"]);

@@ -135,7 +135,7 @@ systemTest("a machine's items are loaded as a whole", async (t) => {
     let header: unknown;
     Deno.addSignalListener = (signal, listener) => {
       if (signal !== "SIGINT") return;
-      header ??= cluster.servers.running.get("A")!.node.state.read(HEADER.key);
+      header ??= cluster.servers.running.get("A")!.node.state.store.read(HEADER.key);
       listener();
     };
     assertStringIncludes(await restore(3, BACKUP, ...REPLACE), "interrupted");

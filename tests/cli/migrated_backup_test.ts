@@ -5,6 +5,7 @@ import { BY_PRICE, Euros } from "../machine/shops.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 import { encodeKey } from "../../src/machine/define/key_encoding.ts";
+import { queryState } from "../support/queries.ts";
 
 /** An embedded node deploys a version only with a `buildId`. */
 const ByPrice = machine({ ...BY_PRICE, buildId: "by price" });
@@ -171,5 +172,7 @@ longTest("restore ends only when the nodes have built their indexes", async () =
   assertEquals(await cluster.call("append", "new"), "chosen");
   pauseMs = 3;
   await cluster.restore(0, backup, ...REPLACE);
-  for (const { node } of cluster.servers.running.values()) assertEquals(node.state.read('["count","todo"]'), "100");
+  for (const { node } of cluster.servers.running.values()) {
+    assertEquals(queryState(node.state, '["count","todo"]'), "100");
+  }
 });

@@ -109,7 +109,7 @@ longTest("a replaced node tells a restarted successor of its newer file, and joi
   Deno.renameSync(path!, aside!);
   const { node } = await servers.start("B", { join: true });
   await servers.until("B has joined", () => node.membership.voter.hasVote);
-  assertEquals(node.state.read("k"), "saved");
+  assertEquals(node.state.store.read("k"), "saved");
   await servers.stop("B");
   Deno.renameSync(aside!, path!);
   await refusalOf(servers, "B");

@@ -5,6 +5,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { machineOptions } from "./machines.ts";
+import { queryState } from "../support/queries.ts";
 
 const FIRST = machineOptions({
   name: "counter",
@@ -145,7 +146,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.expect("unknown_name", "unknown", "unknown");
     assertEquals(cluster.callAt(last, "local", "extra"), "unavailable");
     assertEquals(cluster.callAt(last, "command", "later"), "ok");
-    assert(cluster.writeUntil(last, () => cluster.node(last).state.read('["count"]') === "4"));
+    assert(cluster.writeUntil(last, () => queryState(cluster.node(last).state, '["count"]') === "4"));
   });
 
   Deno.test(`the version switches while the old node leads under load, ${mode}`, () => {

@@ -9,6 +9,7 @@ import { VirtualCluster } from "../support/virtual_cluster.ts";
 import Queue from "./examples/queue.ts";
 import { type AnyMachineClass, machineOptions } from "./machines.ts";
 import { MachineCluster } from "./machine_cluster.ts";
+import { queryState } from "../support/queries.ts";
 
 const NAMES = ["A", "B", "C"];
 
@@ -54,7 +55,7 @@ function start(Machine: AnyMachineClass, ceiling?: number) {
   const run = (...call: unknown[]) => propose(JSON.stringify(call));
   const everywhere = (...call: unknown[]) => {
     cluster.run(2000);
-    const answers = new Set(cluster.nodes.map(({ state }) => state.read(JSON.stringify(call))));
+    const answers = new Set(cluster.nodes.map(({ state }) => queryState(state, JSON.stringify(call))));
     assertEquals(answers.size, 1);
     return JSON.parse([...answers][0] ?? "null");
   };
@@ -77,7 +78,7 @@ Deno.test("plain writes work beside a machine, but not on its keys", () => {
     assertMatch(propose(null, more).text!, /(belongs to|prefix includes) the state machine/);
   }
   assertEquals(propose(null, { steps: [{ op: "check", key, ifValue: '"x"' }] }).outcome, "chosen");
-  assertEquals([everywhere("get", "a"), cluster.node("B").state.read("other")], ["x", "1"]);
+  assertEquals([everywhere("get", "a"), cluster.node("B").state.store.read("other")], ["x", "1"]);
 });
 
 Deno.test("a retry gets the whole long result from a restarted or wiped node, and is unknown once that has expired", () => {
@@ -100,7 +101,7 @@ longTest("long results fill neither the session table nor the room for leases", 
   while (count < 1000 && run("long", 50_000).outcome === "chosen") count++;
   assert(count > 590 && count < 600, `${count}`);
   assertEquals(run(["append", ["a", "x"]], ["long", 50_000]).cause, "busy");
-  assertEquals(cluster.node("A").state.read('["get","a"]'), null);
+  assertEquals(queryState(cluster.node("A").state, '["get","a"]'), null);
   assertEquals(propose(null, { steps: [{ op: "grant", lease: "lock" }] }).outcome, "chosen");
 });
 
@@ -135,13 +136,13 @@ Deno.test("a migration runs once, when a majority has it, and survives restarts 
   const { cluster, restart, run, everywhere, versions } = start(Notes);
   run("append", ["a", "x"]);
   restart(["A"], Marked);
-  assertEquals([versions(), cluster.node("B").state.read('["get","a"]')], [[1, 1, 1], '"x"']);
+  assertEquals([versions(), queryState(cluster.node("B").state, '["get","a"]')], [[1, 1, 1], '"x"']);
   restart(["B", "C"], Marked);
   cluster.wipe("B");
   restart(NAMES, machine({ ...MARKED, versions: { ...MARKED.versions, 3: { calls: {} } } }));
   cluster.run(20_000);
   assertEquals([versions(), everywhere("get", "a")], [[3, 3, 3], "x!"]);
-  assertEquals(cluster.node("B").state.read("_machine/"), '{"name":"notes","version":3}');
+  assertEquals(cluster.node("B").state.store.read("_machine/"), '{"name":"notes","version":3}');
 });
 
 Deno.test("a migration that is too large leaves the old version running", () => {

@@ -9,6 +9,7 @@ import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
 import { Cents, Euros } from "./shops.ts";
 import { watch } from "./watch.ts";
 import { machineOptions } from "./machines.ts";
+import { queryState } from "../support/queries.ts";
 
 type Id = [row: string, seat: number];
 let runs = 0;
@@ -60,7 +61,11 @@ function storm(seed: number): void {
     cluster.run(1200);
     const [newest] = cluster.nodes.toSorted((a, b) => b.instanceNumber - a.instanceNumber);
     for (const { key, values } of watches) {
-      assertEquals(values().at(-1), JSON.parse(newest!.state.read(key) ?? "null"), `seed ${seed}: ${key} is stale`);
+      assertEquals(
+        values().at(-1),
+        JSON.parse(queryState(newest!.state, key) ?? "null"),
+        `seed ${seed}: ${key} is stale`,
+      );
     }
     cluster.heal();
   }

@@ -7,6 +7,7 @@ import type { SessionTag, Update } from "../../src/store/entry.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 import type { AnyMachineClass } from "./machines.ts";
+import { queryState } from "../support/queries.ts";
 
 export const NAMES = ["A", "B", "C"];
 export const MODES = { "without a master": FollowingNode, "with a master": MasterNode };
@@ -113,7 +114,7 @@ export class MachineCluster extends VirtualCluster {
   /** Returns the answer to a query, which must be the same on all nodes that are up. */
   everywhere(...call: unknown[]) {
     this.run(2500);
-    const answers = new Set(this.nodes.map(({ state }) => state.read(JSON.stringify(call))));
+    const answers = new Set(this.nodes.map(({ state }) => queryState(state, JSON.stringify(call))));
     assertEquals(answers.size, 1, [...answers].join(" and "));
     return JSON.parse([...answers][0] ?? "null");
   }

@@ -16,7 +16,7 @@ const MESSAGES: string[] = [
   ...Object.values(others).map((refusal) => Reflect.apply(refusal, null, ["2", "1"]).text),
   ...Object.values(STEP_FAILURES).map((failure) => step(0, Reflect.apply(failure, null, ["k", "2", "1"])).text),
   resultFor([{ name: "A", resource: "disk" }]),
-  OVER_BUDGET,
+  OVER_BUDGET.reason,
   ASK_OVER_TCP,
   "too many clients are at work (the limit is 1)",
   "the value is binary: read it with paxos kv get",

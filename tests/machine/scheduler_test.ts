@@ -4,6 +4,7 @@ import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { machineOptions } from "./machines.ts";
+import { queryState } from "../support/queries.ts";
 
 let runs = 0;
 
@@ -40,7 +41,7 @@ const SHOP = machineOptions({
 const Shop = machine(SHOP);
 
 const countOf = (cluster: MachineCluster, name: string) =>
-  Math.max(...cluster.nodes.map(({ state }) => Number(state.read(JSON.stringify(["count", name])))));
+  Math.max(...cluster.nodes.map(({ state }) => Number(queryState(state, JSON.stringify(["count", name])))));
 const firstOf = (cluster: MachineCluster) => cluster.masters[0] ?? "A";
 
 /** Returns a cluster that is past the instances in which it makes no reservations. */

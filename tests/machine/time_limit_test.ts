@@ -7,6 +7,7 @@ import { assert, assertEquals, assertStringIncludes, assertThrows } from "../ass
 import { sampledTest, scaledTest, systemTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
+import { queryState } from "../support/queries.ts";
 
 let onRun = () => {};
 
@@ -333,7 +334,7 @@ Deno.test("a queue of heavy commands does not hold up other writes", () => {
   for (let count = 0; count < 50; count++) cluster.propose("A", '["add",25]');
   const answers = cluster.propose("A", "1", { key: "other" });
   cluster.runUntil(() => answers.length > 0);
-  assert(Number(cluster.node("A").state.read('["count"]')) < 5);
+  assert(Number(queryState(cluster.node("A").state, '["count"]')) < 5);
 });
 
 Deno.test("a command that is interrupted because the host was paused runs again", () => {
@@ -392,7 +393,7 @@ Deno.test("an endless migration fails, and the old version goes on", () => {
   cluster.Machine = machine({ ...COUNTER, timeLimitMs: 300, versions });
   cluster.restart(["A", "B"]);
   assertEquals(cluster.command("add", 0).outcome, "chosen");
-  assertEquals(cluster.node("C").state.read('["count"]'), "2");
+  assertEquals(queryState(cluster.node("C").state, '["count"]'), "2");
   assert(cluster.logged("stopped after 300 ms").length > 0);
 });
 

@@ -6,6 +6,7 @@ import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import Holds from "./examples/holds.ts";
 import { InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
+import { queryState } from "../support/queries.ts";
 
 const ALARMS = machineOptions({
   name: "alarms",
@@ -245,7 +246,7 @@ Deno.test("a backlog of endless timers leaves the nodes and other timers most of
   const cluster = new InterruptingCluster(Alarms);
   cluster.write({ value: JSON.stringify(new Array(100).fill(["set", [10, "loop"]])) });
   cluster.command("set", [20, "ring", "a"]);
-  assert(cluster.runUntil(() => cluster.node("A").state.read('["labels"]') !== "[]", 2000));
+  assert(cluster.runUntil(() => queryState(cluster.node("A").state, '["labels"]') !== "[]", 2000));
   cluster.run(11_000);
   // Three in a row, and then one in eleven times the limit. The first two of these six runs leave their timers a
   // second try.
@@ -255,7 +256,7 @@ Deno.test("a backlog of endless timers leaves the nodes and other timers most of
 Deno.test("a timer waits while a restore has closed the machine", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.command("set", [1000, "ring", "a"]);
-  const header = cluster.node("A").state.read("_machine/")!;
+  const header = cluster.node("A").state.store.read("_machine/")!;
   const setHeader = (value: string) =>
     cluster.write({ value: null, restores: true, steps: [{ op: "set", key: "_machine/", value }] });
   setHeader("comparing");

@@ -71,5 +71,5 @@ Deno.test("a query's mutations are invisible to later reads", () => {
   const cluster = new MachineCluster(Score);
   cluster.command("add", 0);
   assertEquals([cluster.everywhere("sneak"), cluster.everywhere("sneak")], [1, 1]);
-  assertEquals(cluster.node("A").state.read("_machine/scores/all"), '{"points":0}');
+  assertEquals(cluster.node("A").state.store.read("_machine/scores/all"), '{"points":0}');
 });

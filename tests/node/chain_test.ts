@@ -33,7 +33,7 @@ Deno.test("a proposal is dropped if its ID names a node other than the sender (S
 Deno.test("an instance is decided when a quorum has accepted, and the node moves on to the next one", () => {
   const node = begin(ReplicatedValue);
   assertEquals(choose(node, "1.B", "x"), ["learns that instance 1 chose x"]);
-  assertEquals([node.instanceNumber, node.state.read("")], [2, "x"]);
+  assertEquals([node.instanceNumber, node.state.store.read("")], [2, "x"]);
 });
 
 Deno.test("advancing keeps the promise and clears the accepted proposal (S4)", () => {
@@ -58,7 +58,7 @@ Deno.test("a snapshot only moves a node forward, and keeps its promise (S4, A1)"
   const newer = { ...old, instanceNumber: 3, snapshot: copy(ahead.state.save()) };
   assertEquals(answers(node, "B", newer), ["catches up with B to instance 3"]);
   assertEquals(answers(node, "B", old), []);
-  assertEquals([node.instanceNumber, node.state.read("")], [3, "y"]);
+  assertEquals([node.instanceNumber, node.state.store.read("")], [3, "y"]);
   assertEquals(node.save().acceptor, { promisedId: id("5.B"), acceptedId: null, acceptedValue: null });
   assertEquals(node.paxos.prepare(), prepare("6.A"), "numbers that were seen in use are in use still");
 });

@@ -12,5 +12,5 @@ Deno.test("a node restores the keys that a host with another copy of the library
   const head = { ...state.head(), [MISSING]: loaded };
   const restarted = new Replica().state;
   restarted.restore(head);
-  assertEquals(restarted.read("k"), "v");
+  assertEquals(restarted.store.read("k"), "v");
 });

@@ -57,14 +57,13 @@ function applyEntry(writer: CommandWriter, calls: readonly Call[], instanceNumbe
   const addedTimers: string[] = [];
   contents.onTimerAdded = ([key]) => addedTimers.push(key);
   indexes.finish();
-  const announced = store.beginEntry();
+  store.beginEntry();
   const outcomes = calls.map(([update, output], position) =>
     writer.apply(update, { instanceNumber, position, now: 5 }, revisionAt(instanceNumber, position), output)
   );
   store.endEntry(instanceNumber);
   return {
     outcomes,
-    announced,
     addedTimers,
     rows: store.rows.list,
     digest: contents.digest,

@@ -44,7 +44,7 @@ Deno.test("the keys are sorted, but a read of all values has the oldest first", 
   const replica = new Replica();
   for (const key of ["b", "a", "d", "c", "a"]) replica.txn([set(key, "1")]);
   assertEquals(replica.contents.rows.list.map(([key]) => key), ["a", "b", "c", "d"]);
-  assertEquals(Object.keys(JSON.parse(replica.state.read("*")!)), ["b", "a", "d", "c"]);
+  assertEquals(Object.keys(JSON.parse(replica.state.store.readAll())), ["b", "a", "d", "c"]);
 });
 
 Deno.test("a quota below the present use refuses growth, and allows deletions and smaller values", () => {
@@ -53,7 +53,7 @@ Deno.test("a quota below the present use refuses growth, and allows deletions an
   replica.apply([{ value: null, steps: [], quota: 1000 }]);
   assertEquals(replica.txn([set("c", "")]), "no_room");
   assertEquals([replica.txn([set("a", "x")]), replica.txn([{ op: "delete", key: "b" }])], ["applied", "applied"]);
-  assertEquals([replica.txn([set("c", "")]), replica.state.read("*")], ["applied", '{"a":"x","c":""}']);
+  assertEquals([replica.txn([set("c", "")]), replica.state.store.readAll()], ["applied", '{"a":"x","c":""}']);
 });
 
 Deno.test("the changes of one instance fit in a message, and what does not fit is refused or waits", () => {

@@ -24,7 +24,7 @@ Deno.test("an update chosen in several instances is applied once (C1)", () => {
   assertEquals(apply(state, 1, update("x", 1)), "applied 1");
   assertEquals(apply(state, 2, update("y", 1, 0, "other")), "applied 2");
   assertEquals(apply(state, 3, update("x", 1)), "applied 1", "the cached result");
-  assertEquals(state.read(""), "y");
+  assertEquals(state.store.read(""), "y");
 });
 
 Deno.test("a retry of a failed conditional update fails even if the condition now holds (C2)", () => {
@@ -106,7 +106,7 @@ Deno.test("only the updates in a batch that exceed the quota are rejected", () =
     [true, true],
     [false, false],
   ]);
-  assertEquals(["a", "b", "c"].map((key) => state.read(key)), [large, null, "short"]);
+  assertEquals(["a", "b", "c"].map((key) => state.store.read(key)), [large, null, "short"]);
   assertEquals(state.save().sessions.map(([, id, , , applied]) => [id, applied]), [
     ["a", true],
     ["b", false],

@@ -15,7 +15,11 @@ Deno.test("each key stores its value and the instance that set it", () => {
   const replica = new Replica();
   apply(replica, 1, { value: "x" });
   apply(replica, 2, { key: "colour", value: "red" });
-  assertEquals([replica.state.read(""), replica.state.read("colour"), replica.state.read("size")], ["x", "red", null]);
+  assertEquals([replica.state.store.read(""), replica.state.store.read("colour"), replica.state.store.read("size")], [
+    "x",
+    "red",
+    null,
+  ]);
   assertEquals([decidedBy(replica, ""), decidedBy(replica, "colour"), decidedBy(replica, "size")], [1, 2, null]);
 });
 
@@ -23,7 +27,7 @@ Deno.test("a deleted key reads as null and can be set again", () => {
   const replica = new Replica();
   apply(replica, 1, { key: "k", value: "x" });
   apply(replica, 2, { key: "k", value: null });
-  assertEquals([replica.state.read("k"), replica.store.rows.list], [null, []]);
+  assertEquals([replica.state.store.read("k"), replica.store.rows.list], [null, []]);
   assertEquals(apply(replica, 3, { key: "k", value: "y", expect: null }), undefined);
 });
 
@@ -55,5 +59,5 @@ Deno.test("values and their instances survive save and restore", () => {
   const after = new Replica();
   apply(before, 1, { key: "k", value: "x" });
   after.state.restore(copy(before.state.save()));
-  assertEquals([after.state.read("k"), decidedBy(after, "k")], ["x", 1]);
+  assertEquals([after.state.store.read("k"), decidedBy(after, "k")], ["x", 1]);
 });

@@ -1,7 +1,6 @@
 import { Call, callOf, isCommand } from "./call.ts";
 import type { BatchCommand, BatchResult, Entry } from "../../store/entry.ts";
 import { tryParse } from "../../common/json.ts";
-import { refusalOf } from "./machine_errors.ts";
 import { kindOfCode } from "../../store/refusals.ts";
 import type { UpdateResult } from "../../store/sessions.ts";
 import { type CallReport, type CallType, OUTCOMES, type Tally } from "../../protocol/activity.ts";
@@ -30,9 +29,9 @@ export class CallCounts {
   applied(results: readonly UpdateResult[], outputs?: Entry["outputs"]): void {
     for (const [at, { update, applied, result, code, isNew, expired }] of results.entries()) {
       if (!isNew || expired || !isCommand(update) || isMaintenance(update)) continue;
-      if (update.batch === undefined) this.#count(callOf(update), applied ? null : code ?? "machine");
+      if (update.batch === undefined) this.count(callOf(update), applied ? null : code ?? "machine");
       else if (applied) this.#countBatch(update.batch, result);
-      if (applied) outputs?.[at]?.folded?.forEach((name) => this.#count(new Call("timer", name), null));
+      if (applied) outputs?.[at]?.folded?.forEach((name) => this.count(new Call("timer", name), null));
     }
   }
 
@@ -41,22 +40,12 @@ export class CallCounts {
     const results = tryParse(result) as BatchResult[] | null;
     commands.slice(0, results?.length ?? 0).forEach(([text], at) => {
       const own = results![at];
-      this.#count(new Call("command", text), Array.isArray(own) ? own[0] : null);
+      this.count(new Call("command", text), Array.isArray(own) ? own[0] : null);
     });
   }
 
-  /** `answer` returns or throws the stored result of the query's run. */
-  queried(call: Call, answer: () => unknown): void {
-    try {
-      answer();
-      this.#count(call, null);
-    } catch (error) {
-      this.#count(call, refusalOf(error).code);
-    }
-  }
-
   /** `code` is that of the refusal, or `null` for a success. */
-  #count(call: Call, code: string | null): void {
+  count(call: Call, code: string | null): void {
     this.#tallyOf(call)[code === null ? "ok" : kindOfCode(code) ?? "refusal"]++;
   }
 

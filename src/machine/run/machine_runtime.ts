@@ -1,5 +1,6 @@
 import { BackgroundWork } from "./background_work.ts";
-import { type CallParts, queryService } from "./call_parts.ts";
+import type { CallParts } from "./call_parts.ts";
+import type { Queries } from "./queries/queries.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "./commands/command_source.ts";
 import type { Context } from "../../node/context.ts";
@@ -7,7 +8,7 @@ import type { Entry, Update } from "../../store/entry.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
 import type { MachineNode } from "./runtime_node.ts";
 import { KeyedSpeculation } from "./commands/speculation.ts";
-import type { MachineTimer, Pacing, QueryService, Reports, Runtime, SlowCall } from "./runtime.ts";
+import type { MachineTimer, Pacing, Reports, Runtime, SlowCall } from "./runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import type { UpdateResult } from "../../store/session_records.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -28,7 +29,7 @@ import { mayCut } from "./commands/long_arguments.ts";
 export class MachineRuntime implements Runtime {
   readonly isCommand = isCommand;
   readonly pacing: Pacing;
-  readonly queries: QueryService;
+  readonly queries: Queries;
   readonly background: BackgroundWork;
   readonly routing: CallRouting;
   readonly reports: Reports;
@@ -49,7 +50,7 @@ export class MachineRuntime implements Runtime {
 
   constructor(private readonly node: MachineNode, readonly calls: CallParts, readonly rollout: Rollout) {
     this.pacing = calls.scheduler;
-    this.queries = queryService(calls);
+    this.queries = calls.queries;
     this.#maintenance = new Maintenance(node);
     this.#indexer = new Indexer(node, calls);
     this.#timerAudit = new TimerAudit(node);
@@ -62,7 +63,7 @@ export class MachineRuntime implements Runtime {
       rollout,
     );
     this.routing = new CallRouting(node, rollout, this.background);
-    calls.queryRunner.screen = (call) => this.routing.screenQuery(call);
+    calls.queries.screen = (call) => this.routing.screenQuery(call);
     this.#trialLog = new TrialLog(node, rollout.trial);
     this.reports = machineReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
   }

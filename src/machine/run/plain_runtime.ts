@@ -20,7 +20,7 @@ export const PLAIN_RUNTIME: Runtime = {
     activity: () => null,
     takeCauseOf: () => null,
   },
-  queries: { ask: () => false, afterInputs() {}, canWatch: () => false },
+  queries: null,
   isCommand: () => false,
   addTo: (entry) => entry,
   complete: (entry) => entry,

@@ -1,15 +1,13 @@
 // All that the chain, the strategies and the service know about running users' code. `runtimes.ts` selects the
 // implementation, and "State machines" in architecture.md maps this folder.
 import type { Activity, CallType } from "../../protocol/activity.ts";
-import type { Asker } from "../../node/replication/pending_updates.ts";
-import type { Call } from "./call.ts";
+import type { Queries } from "./queries/queries.ts";
 import type { CommandRun, Overlong } from "../../protocol/messages.ts";
 import type { Diagnostic, ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import type { Entry, Update } from "../../store/entry.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
-import type { QueryPosition, StatusResult } from "../../protocol/responses.ts";
+import type { StatusResult } from "../../protocol/responses.ts";
 import type { Refusal } from "../../store/refusals.ts";
-import type { SeenAnswer } from "../../protocol/requests.ts";
 import type { StoreUsage } from "../../protocol/status_reports.ts";
 import type { UpdateResult } from "../../store/session_records.ts";
 
@@ -31,7 +29,8 @@ export interface Runtime {
   readonly pacing: Pacing;
   readonly routing: Routing;
   readonly reports: Reports;
-  readonly queries: QueryService;
+  /** `null` without a machine. */
+  readonly queries: Queries | null;
 
   /** Returns whether the update runs the user's code. */
   isCommand(update: Update): boolean;
@@ -123,67 +122,4 @@ export interface Reports {
   activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;
   /** Returns and forgets the name of the latest slow call, if slow calls explain a pause of this length. */
   takeCauseOf(pausedMs: number): string | null;
-}
-
-/** @internal */
-export interface QueryService {
-  /**
-   * Runs a query when the scheduler allows it, or returns `false` at once if the key is not a query. `respond` gets
-   * `null` if the node has no time for it.
-   */
-  ask(asker: Asker, key: string, deadlineMs: number, respond: (run: QueryRun | null) => void): boolean;
-  /** Absent without a machine, as is `live`. */
-  readonly batches?: BatchService | undefined;
-  /** Call this at the end of each batch of inputs. The queries in a batch do not start before this call. */
-  afterInputs(): void;
-  /** Returns whether the key is a query, which clients can watch. */
-  canWatch(key: string): boolean;
-  readonly live?: {
-    subscribe(query: Call, watcher: QueryWatcher): (() => void) | null;
-    applied(): void;
-    skipped(): void;
-    review(): void;
-  };
-}
-
-/** @internal */
-export interface BatchService {
-  /**
-   * Runs the queries of one request. One has no run if it would delay the others, or if the node has no time for it.
-   */
-  askAll(asker: Asker, keys: readonly string[], deadlineMs: number, respond: (runs: (BatchRun | null)[]) => void): void;
-  /** Runs a query at once, outside a step and without a time limit. Returns `null` if it has a bug, or is unusual. */
-  runNow(key: string): BatchRun | null;
-}
-
-/**
- * If `parsed` has `json`, that is the answer, and `answer` returns `null`.
- *
- * @internal
- */
-export interface BatchRun {
-  readonly answer: QueryRun["answer"];
-  readonly parsed: Readonly<{ json: object | null; units: number }>;
-}
-
-/** @internal */
-export interface QueryRun {
-  /** Returns the answer to the query, or throws what it has thrown. */
-  readonly answer: () => string | null;
-  readonly ranAt: QueryPosition;
-  readonly tookMs: number;
-}
-
-/**
- * What wakes a watcher. With `no_room`, this node cannot hold the live query, and with `unsure`, it cannot tell which
- * answer is right. In both cases, the client must get the answer with an ordinary read.
- *
- * @internal
- */
-export type QueryNews = QueryRun | "no_room" | "unsure";
-
-/** @internal */
-export interface QueryWatcher {
-  readonly seen: SeenAnswer;
-  readonly wake: (news: QueryNews) => void;
 }

@@ -205,7 +205,7 @@ function captureOutcome<T>(run: () => T): () => T {
   }
 }
 
-export function throwing(error: unknown): () => never {
+function throwing(error: unknown): () => never {
   return () => {
     throw error;
   };

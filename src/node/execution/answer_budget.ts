@@ -6,26 +6,15 @@ export const WINDOW_MS = 50;
 
 /** Limits the rate of large answers. A short request can ask for a long one, which takes time and memory to encode. */
 export class AnswerBudget {
-  /** Keys that were refused in this window, and need not be read again to find that out. */
-  readonly refusedKeys: Set<string> = new Set();
   #units = 0;
   #untilMs = -Infinity;
 
   constructor(private readonly now: () => number) {}
 
-  /** Begins a new window if the last one has ended. Call it before each answer. */
-  current(): this {
-    const nowMs = this.now();
-    if (nowMs >= this.#untilMs) {
-      this.#untilMs = nowMs + WINDOW_MS;
-      this.#units = 0;
-      this.refusedKeys.clear();
-    }
-    return this;
-  }
-
   /** The length of the largest answer that may be sent now. */
   get allowance(): number {
+    const nowMs = this.now();
+    if (nowMs >= this.#untilMs) [this.#untilMs, this.#units] = [nowMs + WINDOW_MS, 0];
     return this.#units >= WINDOW_UNITS ? FREE_UNITS : Infinity;
   }
 
@@ -35,7 +24,7 @@ export class AnswerBudget {
    */
   spend(units: number): boolean {
     if (units <= FREE_UNITS) return true;
-    if (this.#units >= WINDOW_UNITS) return false;
+    if (units > this.allowance) return false;
     this.#units += units;
     return true;
   }

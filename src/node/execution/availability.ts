@@ -18,6 +18,15 @@ export function rejectIfUnavailable(node: ServingNode, asker: Asker, { operation
   return true;
 }
 
+/** Sends the client to another node if this one has only an empty store. Returns whether it did. */
+export function refuseUntilReceived(node: ServingNode, asker: Asker): boolean {
+  const { name, state, replication: { transfer } } = node;
+  if (state.clusterId !== undefined) return false;
+  const what = transfer.stage === null ? "has not joined its cluster yet" : "is receiving the store";
+  refuse(node, asker, "busy", `node ${name} ${what}: try again later, or ask another node`);
+  return true;
+}
+
 export function whyUnavailable(node: ServingNode): string | null {
   return node.replication.stateChecksums.verdict ?? whyEmpty(node);
 }

@@ -2,7 +2,7 @@ import { MACHINE_TIMERS, type Runtime } from "../../machine/run/runtime.ts";
 import { createRuntime } from "../../machine/run/runtimes.ts";
 import type { Timers } from "../context.ts";
 import type { ClientAddress } from "../ports.ts";
-import { type ClientRequest, IN_PROCESS, UNGUARDED } from "../../protocol/requests.ts";
+import type { ClientRequest } from "../../protocol/requests.ts";
 import type { UpdateResult } from "../../store/sessions.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { Health } from "../status/health.ts";
@@ -10,12 +10,11 @@ import { Progress } from "../status/progress.ts";
 import { RecentRefusals } from "../status/recent_refusals.ts";
 import { AnswerBudget } from "./answer_budget.ts";
 import { LeaseExpiry } from "./lease_expiry.ts";
-import { respond, respondValue } from "./replies.ts";
+import { respond } from "./replies.ts";
 import { answerCreate } from "./administration.ts";
 import { rejectIfUnavailable } from "./availability.ts";
-import { respondToBatch } from "./batch_replies.ts";
-import { Reads } from "./reads.ts";
-import { refuseUntilReceived, respondList } from "./store_replies.ts";
+import { ReadBarrier } from "./read_barrier.ts";
+import { serveRead } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 
@@ -27,7 +26,7 @@ import { Writes } from "./writes.ts";
 export class Execution {
   readonly runtime: Runtime;
   readonly writes: Writes;
-  readonly reads: Reads;
+  readonly reads: ReadBarrier;
   readonly watchers: Watchers;
   readonly leaseExpiry: LeaseExpiry;
   readonly budget: AnswerBudget;
@@ -52,7 +51,7 @@ export class Execution {
   constructor(readonly node: ServingNode) {
     this.runtime = createRuntime(node, node.replication.room);
     this.writes = node.createPiece(Writes, node);
-    this.reads = node.createPiece(Reads, node);
+    this.reads = node.createPiece(ReadBarrier, node);
     this.watchers = node.createPiece(Watchers, node);
     this.leaseExpiry = node.createPiece(LeaseExpiry, node);
     this.budget = new AnswerBudget(() => node.env.now());
@@ -71,24 +70,10 @@ export class Execution {
         return this.writes.open(asker, !this.health.isInTouch, request.renews);
       case "propose":
         return this.writes.propose(asker, request);
-      case "get": {
-        const { key = "", batch, timeoutMs, token, after, atLeast = Infinity } = request;
-        if (request.local && refuseUntilReceived(node, asker)) return;
-        const reader = token !== undefined
-          ? { ...asker, token }
-          : IN_PROCESS in request
-          ? { ...asker, isInProcess: true, isUnguarded: UNGUARDED in request }
-          : asker;
-        if (request.local && after !== undefined) return this.watchers.addQuery(reader, key, after, timeoutMs);
-        const deadlineMs = node.env.now() + timeoutMs;
-        if (!request.local && node.instanceNumber <= atLeast) return this.reads.begin(reader, batch ?? key, deadlineMs);
-        if (batch !== undefined) return respondToBatch(node, reader, batch, "local", deadlineMs);
-        return respondValue(node, reader, key, "local", deadlineMs);
-      }
+      case "get":
       case "list":
       case "leases":
-        if (request.operation === "list" && request.local) return respondList(node, asker, request, "local");
-        return this.reads.begin(asker, request, node.env.now() + request.timeoutMs);
+        return serveRead(this, asker, request);
       case "watch":
         return this.watchers.add(asker, request);
       case "changes":
@@ -117,7 +102,6 @@ export class Execution {
   /** Notifies the handlers that an instance was applied. */
   applied(results: readonly UpdateResult[]): void {
     this.watchers.applied();
-    this.runtime.queries.live?.applied();
     const { size } = this.node.replication.proposals;
     this.writes.applied(results);
     if (this.node.replication.proposals.size < size) this.progress.settled();
@@ -129,7 +113,6 @@ export class Execution {
   /** Notifies the handlers that the node started or installed a snapshot. */
   skipped(): void {
     this.watchers.skipped();
-    this.runtime.queries.live?.skipped();
     const { size } = this.node.replication.proposals;
     this.writes.skipped();
     if (this.node.replication.proposals.size < size) this.progress.settled();

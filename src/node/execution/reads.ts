@@ -1,176 +1,176 @@
-import type { ServingNode } from "./serving_node.ts";
-import { invariant } from "../../paxos/chain/invariant.ts";
-import type { Poll } from "../membership/polls.ts";
+// The read path: a request becomes a `Read`, passes a barrier, and is answered from this node's state.
+import { Call, isQuery } from "../../machine/run/call.ts";
+import {
+  type GetRequest,
+  IN_PROCESS,
+  isLiveCheck,
+  type LeasesRequest,
+  type ListRequest,
+  type SeenAnswer,
+  UNGUARDED,
+} from "../../protocol/requests.ts";
+import type { ClientResult, RefusedResult, ValueResult } from "../../protocol/responses.ts";
+import { ALL_VALUES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../../store/rows/listing.ts";
+import { attributesOf } from "../../store/rows/row.ts";
+import type { KeyLease } from "../../store/steps.ts";
 import type { Asker } from "../replication/pending_updates.ts";
-import { isLiveCheck, type LeasesRequest, type ListRequest } from "../../protocol/requests.ts";
-import { InFlightMap } from "../../common/in_flight_map.ts";
-import { respondToBatch } from "./batch_replies.ts";
-import { redirection, refuse, respond, respondValue } from "./replies.ts";
-import { noteLack } from "../status/recent_refusals.ts";
-import { respondList } from "./store_replies.ts";
+import { refuseUntilReceived } from "./availability.ts";
+import type { ServingNode } from "./serving_node.ts";
+import { respondToBatch, respondToQuery } from "./query_replies.ts";
+import type { ReadBarrier } from "./read_barrier.ts";
+import type { Watchers } from "./watchers.ts";
+import { NO_BATCHES, OVER_BUDGET, refusal, respond, respondValue } from "./replies.ts";
 
-interface Read {
-  readonly asker: Asker;
-  readonly query: string | readonly string[] | ListRequest | LeasesRequest;
-  readonly deadlineMs: number;
-  /** `null` on a master, which needs no poll, and while `MAX_POLLS` are open. */
-  poll: Poll | null;
+/** What a client wants to read. `isBatch` selects the form of the response. */
+type Read =
+  | { readonly kind: "key"; readonly key: string }
+  | { readonly kind: "all values" }
+  | { readonly kind: "list"; readonly page: ListRequest }
+  | { readonly kind: "leases"; readonly page: LeasesRequest }
+  | { readonly kind: "queries"; readonly calls: readonly Call[]; readonly isBatch: boolean }
+  | { readonly kind: "live query"; readonly call: Call; readonly seen: SeenAnswer };
+
+type ReadRequest = GetRequest | ListRequest | LeasesRequest;
+type Consistency = ValueResult["read"];
+
+/** The parts of `Execution` at which a read can wait. */
+interface Parts {
+  readonly node: ServingNode;
+  readonly reads: ReadBarrier;
+  readonly watchers: Watchers;
 }
 
-/** Maximum number of pending reads per node. */
-export const MAX_READS = 1024;
-/** Maximum number of concurrent read polls. Further reads share the next poll, which bounds the load on peers. */
-export const MAX_POLLS = 16;
+/** Answers a request once this node's state is as recent as the request demands. */
+export function serveRead(parts: Parts, { address, requestId }: Asker, request: ReadRequest): void {
+  const { node } = parts;
+  const asker = { address, requestId, isInProcess: IN_PROCESS in request, isUnguarded: UNGUARDED in request };
+  const { local = false, atLeast = Infinity }: Partial<Pick<GetRequest, "local" | "atLeast" | "timeoutMs">> = request;
+  if (local && refuseUntilReceived(node, asker)) return;
+  const read = parseRead(node, request);
+  if ("result" in read) return respond(node, asker, read);
+  const deadlineMs = node.env.now() + request.timeoutMs;
+  if (local || node.instanceNumber > atLeast) return answer(parts, asker, read, "local", deadlineMs);
+  const proceed = () => answer(parts, asker, read, "linearizable", deadlineMs);
+  parts.reads.wait({ asker, deadlineMs, isRoutine: isLiveCheck(request), proceed });
+}
 
-/**
- * Linearizable quorum reads: a read reflects every update that was chosen before it began.
- *
- * Suppose the reader is at instance n. If n had been decided before the read began, a majority of its members would
- * have accepted it. Any other majority shares a member with that one, and this member would report that it has accepted
- * something in n or is past n. So if a majority answers and nobody reports this, the reader knows everything that was
- * chosen before the read.
- *
- * A master skips the poll: during its lease no other node can get a value chosen, or learn a decision before it does.
- */
-export class Reads {
-  /** Pending reads by request ID. */
-  readonly #waiting = new InFlightMap<string, Read>();
-  /** The open polls, the newest last, each with its reads. A poll serves only reads that arrived before it began. */
-  #polls = new Map<Poll, Set<Read>>();
-  #withoutPoll = new Set<Read>();
-  /** The latest poll. The reads of one batch of inputs have all arrived before it began, so they share it. */
-  #latest: { readonly poll: Poll; readonly batch: number } | null = null;
-
-  /** `node` is the node to read from. */
-  constructor(readonly node: ServingNode) {}
-
-  /** How many reads are waiting. */
-  get size(): number {
-    return this.#waiting.size;
+/** The documented `get` selects all values or a query by its key. Nothing after this function does. */
+function parseRead(
+  { name, execution: { runtime: { queries } } }: ServingNode,
+  request: ReadRequest,
+): Read | RefusedResult {
+  if (request.operation === "list") return { kind: "list", page: request };
+  if (request.operation === "leases") return { kind: "leases", page: request };
+  const { key = "", batch, token, local, after } = request;
+  const call = queries !== null && isQuery(key) ? new Call("query", key, token) : null;
+  if (local && after !== undefined) {
+    if (call !== null) return { kind: "live query", call, seen: after };
+    return refusal("busy", `node ${name} cannot watch this key as a query: read it instead`);
   }
+  if (batch !== undefined) {
+    if (queries === null) return refusal("unsupported", NO_BATCHES);
+    if (!batch.every(isQuery)) return refusal("refused", "a batch can hold only queries", "invalid");
+    return { kind: "queries", calls: batch.map((text) => new Call("query", text, token)), isBatch: true };
+  }
+  if (call !== null) return { kind: "queries", calls: [call], isBatch: false };
+  return key === ALL_VALUES ? { kind: "all values" } : { kind: "key", key };
+}
 
-  /**
-   * Answers a key, a batch of queries or a request as soon as the state is known to be current. After the deadline it
-   * does not answer.
-   */
-  begin(asker: Asker, query: string | readonly string[] | ListRequest | LeasesRequest, deadlineMs: number): void {
-    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) {
-      return this.#respond(asker, query, deadlineMs);
+function answer(
+  { node, watchers }: Parts,
+  asker: Asker,
+  read: Read,
+  consistency: Consistency,
+  deadlineMs: number,
+): void {
+  const { store } = node.state;
+  const nodeInstanceNumber = node.instanceNumber;
+  switch (read.kind) {
+    case "key": {
+      const row = store.rows.get(read.key);
+      if (attributesOf(row).binary) return respond(node, asker, binaryValue(read.key));
+      return respondValue(node, asker, consistency, row?.[1] ?? null, row?.[2] ?? null);
     }
-    const { requestId } = asker;
-    if (this.#waiting.has(requestId)) return;
-    if (this.#waiting.size >= MAX_READS) {
-      const reason = `node ${this.node.name} has too many reads waiting: try again later, or ask another node`;
-      noteLack(this.node, "reads");
-      return refuse(this.node, asker, "busy", reason);
+    case "all values":
+      if (store.bytes > MAX_UPDATE_BYTES) return respond(node, asker, tooManyValues(store.bytes));
+      if (store.bytes > node.execution.budget.allowance) return respond(node, asker, OVER_BUDGET);
+      return respondValue(node, asker, consistency, store.readAll(), null);
+    case "list":
+      return respondPage(node, asker, read.page, (maxBytes) => {
+        const page = store.list(read.page, maxBytes);
+        const { items: rows, revision, next } = page;
+        return [page, { result: "listed", rows, revision, nodeInstanceNumber, read: consistency, more: !!next }];
+      });
+    case "leases":
+      return respondPage(node, asker, read.page, (maxBytes) => {
+        const page = take(selectLeases(node, read.page), read.page.limit ?? Infinity, maxBytes);
+        if (read.page.limit === undefined) page.items.sort((a, b) => a.createRevision - b.createRevision);
+        return [page, { result: "leases", leases: page.items, revision: store.leasesRevision, more: !!page.next }];
+      });
+    case "queries":
+      // The answers of a batch are likely to be large together, so it would run in vain.
+      if (read.isBatch && !asker.isInProcess && node.execution.budget.allowance < Infinity) {
+        return respond(node, asker, OVER_BUDGET);
+      }
+      return node.execution.runtime.queries!.ask(asker, read, deadlineMs, (runs) => {
+        if (read.isBatch) respondToBatch(node, asker, consistency, runs, nodeInstanceNumber);
+        else respondToQuery(node, asker, consistency, runs[0]!);
+      });
+    case "live query":
+      return watchers.addQuery(asker, read.call, read.seen, deadlineMs);
+  }
+}
+
+/** `readPage` stops at the size that may be sent, so that a refusal costs no more than an answer. */
+function respondPage(
+  node: ServingNode,
+  asker: Asker,
+  { limit }: ListRequest | LeasesRequest,
+  readPage: (maxBytes: number) => readonly [Taken<unknown>, ClientResult],
+): void {
+  if (refuseUntilReceived(node, asker)) return;
+  const maxBytes = limit === undefined ? MAX_LIST_BYTES : PAGE_BYTES;
+  const { allowance } = node.execution.budget;
+  const [{ items, bytes, next }, result] = readPage(Math.min(maxBytes, allowance));
+  const isCutBySize = next !== undefined && items.length !== limit;
+  if (isCutBySize && allowance < maxBytes) return respond(node, asker, OVER_BUDGET);
+  respond(node, asker, isCutBySize && limit === undefined ? LIST_TOO_LARGE : result, bytes);
+}
+
+function* selectLeases(node: ServingNode, { lease, limit, after = "", maxKeys }: LeasesRequest): Generator<KeyLease> {
+  const { leases, keysByLease } = node.state.store.contents;
+  const candidates = lease !== undefined
+    ? [leases.get(lease)]
+    : limit === undefined && after === ""
+    ? leases.withPrefix("")
+    : leases.from(after);
+  for (const found of candidates) {
+    if (found === undefined || found.delayedKeys || found.id <= after) continue;
+    if (maxKeys === undefined) {
+      yield found;
+      continue;
     }
-    const read = { asker, query, deadlineMs, poll: null };
-    this.#waiting.set(requestId, read);
-    this.#withoutPoll.add(read);
-    this.review();
+    // All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`.
+    const keys = keysByLease.get(found.id) ?? new Set<string>();
+    const remainingMs = node.execution.leaseExpiry.remainingMsOf(found);
+    const details = { keyCount: keys.size, keys: keys.values().take(maxKeys).toArray() };
+    yield { ...found, ...(remainingMs !== undefined && { remainingMs }), ...details };
   }
+}
 
-  /** Answers the reads that are now safe, and starts a poll for those that need one. */
-  review(): void {
-    if (this.#waiting.size === 0) return;
-    for (const [poll, reads] of this.#polls) this.#answer(reads, poll);
-    const reads = this.#withoutPoll;
-    if (reads.size === 0) return;
-    if (this.node.isMaster) this.#answer(reads, null);
-    const { batch } = this.node.out;
-    const unsent = this.#latest?.batch === batch && this.#polls.has(this.#latest.poll) ? this.#latest.poll : null;
-    if (reads.size === 0 || (unsent === null && this.#polls.size >= MAX_POLLS)) return;
-    const isRoutine = unsent === null &&
-      [...reads].every(({ query }) => typeof query !== "string" && "operation" in query && isLiveCheck(query));
-    const poll = unsent ?? this.node.membership.polls.begin(() => this.review(), isRoutine);
-    const served = this.#polls.get(poll) ?? new Set();
-    for (const read of reads) {
-      read.poll = poll;
-      served.add(read);
-    }
-    this.#latest = { poll, batch };
-    this.#polls.set(poll, served);
-    this.#withoutPoll = new Set();
-    this.#answer(reads, poll);
-  }
+const LIST_TOO_LARGE = refusal(
+  "too_large",
+  `the list takes more than ${MAX_LIST_BYTES} bytes, which is the limit of one answer: ` +
+    "use a longer prefix, or give a limit to read in pages",
+);
 
-  #answer(reads: ReadonlySet<Read>, poll: Poll | null): void {
-    if (!this.isCurrent(poll)) return;
-    for (const read of reads) {
-      this.#end(read);
-      this.#respond(read.asker, read.query, read.deadlineMs);
-    }
-  }
+function tooManyValues(bytes: number): RefusedResult {
+  const problem = `all values together take ${bytes} bytes, and one answer holds ${MAX_UPDATE_BYTES}`;
+  return refusal("too_large", `${problem}: list them in pages, with paxos kv list`);
+}
 
-  #respond(asker: Asker, query: Read["query"], deadlineMs: number): void {
-    if (typeof query === "string") respondValue(this.node, asker, query, "linearizable", deadlineMs);
-    else if ("operation" in query) respondList(this.node, asker, query, "linearizable");
-    else respondToBatch(this.node, asker, query, "linearizable", deadlineMs);
-  }
-
-  /** If this node cannot reach a quorum, redirects its readers to a peer that can, master or not. */
-  redirectAll(): void {
-    const redirect = this.#waiting.size === 0
-      ? null
-      : redirection(this.node, this.node.membership.quorumCheck.delegate);
-    if (redirect === null) return;
-    for (const read of this.#waiting.values()) {
-      this.#end(read);
-      respond(this.node, read.asker, redirect);
-    }
-  }
-
-  /** On each poll timer, drops expired reads and drives resolution of the instance that blocks a read. */
-  timePasses(): void {
-    const nowMs = this.node.env.now();
-    for (const read of this.#waiting.values()) if (read.deadlineMs <= nowMs) this.#end(read);
-    if (this.wantDecision) this.node.decisionWanted();
-    if (this.#withoutPoll.size === 0) return;
-    // Open polls may be stuck on stale responses. Cancel the newest and move its reads to a fresh poll.
-    for (const read of [...this.#polls.values()][MAX_POLLS - 1] ?? []) {
-      this.#leavePoll(read);
-      this.#withoutPoll.add(read);
-    }
-    this.review();
-  }
-
-  /** Whether a read is blocked by a proposal that was accepted in the current instance and may have been chosen. */
-  get wantDecision(): boolean {
-    const { instanceNumber } = this.node;
-    return [...this.#polls.keys()].some(({ answers }) =>
-      [...answers.values()].some((at) => at.instanceNumber === instanceNumber && at.hasAccepted)
-    );
-  }
-
-  /** Returns whether this node knows everything that was chosen before the poll began. */
-  protected isCurrent(poll: Poll | null): boolean {
-    const { isMaster, state: { members }, instanceNumber } = this.node;
-    if (isMaster) return true;
-    if (this.node.replication.stateChecksums.outvotedAt !== undefined) return false;
-    return poll !== null && members.hasQuorum((name) => {
-      const position = poll.answers.get(name);
-      // Ignore a replaced storage ID, whose node may not know yet that it lost its vote.
-      if (position === undefined || !members.isVoter(name, position.voter)) return false;
-      return position.instanceNumber < instanceNumber ||
-        (position.instanceNumber === instanceNumber && !position.hasAccepted);
-    });
-  }
-
-  #end(read: Read): void {
-    this.#waiting.delete(read.asker.requestId);
-    this.#withoutPoll.delete(read);
-    this.#leavePoll(read);
-  }
-
-  #leavePoll(read: Read): void {
-    const { poll } = read;
-    if (poll === null) return;
-    read.poll = null;
-    const reads = this.#polls.get(poll);
-    invariant(reads !== undefined && reads.has(read), "a read waits for an open poll");
-    reads.delete(read);
-    if (reads.size > 0) return;
-    this.#polls.delete(poll);
-    this.node.membership.polls.end(poll);
-  }
+function binaryValue(key: string): RefusedResult {
+  const reason = `the state machine cannot read ${JSON.stringify(key)}: the value is binary: read it with paxos kv get`;
+  return refusal("refused", reason, "binary_value");
 }

@@ -9,17 +9,17 @@ import type {
   UpdatesResult,
   WatchRequest,
 } from "../../protocol/requests.ts";
-import { type InstanceChanges, isSkip } from "../../store/rows/changes.ts";
+import { type InstanceChanges, isKeyChange, isSkip } from "../../store/rows/changes.ts";
 import { revisionAt } from "../../store/steps.ts";
 import type { ServingNode } from "./serving_node.ts";
-import { refuse, respond, respondWithRun } from "./replies.ts";
-import { redirectToServingPeer } from "./availability.ts";
+import { respondToQuery } from "./query_replies.ts";
+import { refuse, respond } from "./replies.ts";
+import { redirectToServingPeer, refuseUntilReceived } from "./availability.ts";
 import { noteLack } from "../status/recent_refusals.ts";
-import { refuseUntilReceived } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
-import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
-import { Call } from "../../machine/run/call.ts";
+import type { QueryNews } from "../../machine/run/queries/live_queries.ts";
+import type { Call } from "../../machine/run/call.ts";
 
 /** A watcher that is this many instances behind gets its new position. */
 const FAR_BEHIND = 512;
@@ -31,8 +31,6 @@ export const MAX_WATCHERS = 20_000;
 const SWEEP_MS = 1000;
 
 type Cancel = () => void;
-/** Takes the response, or a function that sends it. */
-type Wake = (result: UpdatesResult | ChangesResult | GapResult | (() => void)) => void;
 
 interface Watch {
   readonly asker: Asker;
@@ -40,7 +38,7 @@ interface Watch {
   readonly cancel: Cancel;
 }
 
-/** Wakes those who wait for a key or prefix to change. A write costs nothing for the watchers of other keys. */
+/** Follows the store's history, and wakes those who wait for a key, a prefix or the answer of a query to change. */
 export class Watchers {
   /**
    * Reads the store's history.
@@ -48,9 +46,7 @@ export class Watchers {
    * @internal
    */
   reader: ChangeReader;
-  readonly #writes: RecentWrites;
-  readonly #forUpdates: Subscriptions<UpdatesResult>;
-  readonly #forChanges: Subscriptions<ChangesResult | GapResult>;
+  readonly #subscriptions: Subscriptions;
   /** The first instance that the subscriptions have not heard of. */
   #unseen = 0;
   /** Pending requests by their ID. */
@@ -61,9 +57,7 @@ export class Watchers {
   /** `node` is the node to watch. */
   constructor(readonly node: ServingNode) {
     this.reader = new ChangeReader(node);
-    this.#writes = new RecentWrites(node);
-    this.#forUpdates = new Subscriptions(node);
-    this.#forChanges = new Subscriptions(node);
+    this.#subscriptions = new Subscriptions(node);
   }
 
   /** How many clients are watching. */
@@ -73,7 +67,7 @@ export class Watchers {
 
   /** @internal */
   get isWatched(): boolean {
-    return this.size + this.#forUpdates.waiting + this.#forChanges.waiting > 0;
+    return this.size + this.#subscriptions.waiting > 0;
   }
 
   /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
@@ -84,9 +78,10 @@ export class Watchers {
     // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
     if (from === null || this.#isFarBehind(from) || (request.timeoutMs === 0 && from < this.node.instanceNumber)) {
       const first = from ?? this.node.instanceNumber;
-      return respond(this.node, asker, this.#updates(target, first, this.#forUpdates.skipIdle(target, first)));
+      return respond(this.node, asker, this.reader.updates(target, first, this.#subscriptions.skipIdle(target, first)));
     }
-    this.#park(asker, request.timeoutMs, (wake) => this.subscribe(target, from, wake));
+    const send = (result: UpdatesResult) => respond(this.node, asker, result);
+    this.#park(asker, this.node.env.now() + request.timeoutMs, (wake) => this.subscribe(target, from, wake), send);
   }
 
   /**
@@ -100,10 +95,16 @@ export class Watchers {
     this.#end(requestId);
     if (refuseUntilReceived(node, asker)) return;
     const from = instanceAbove(after);
+    const send = (result: ChangesResult | GapResult) => respond(node, asker, result);
     if (timeoutMs > 0 && !this.#isFarBehind(from)) {
-      return this.#park(asker, timeoutMs, (wake) => this.subscribeToChanges(target, after, wake));
+      return this.#park(
+        asker,
+        node.env.now() + timeoutMs,
+        (wake) => this.subscribeToChanges(target, after, wake),
+        send,
+      );
     }
-    if (after <= this.reader.revision) return respond(node, asker, this.changes(target, after));
+    if (after <= this.reader.revision) return send(this.changes(target, after));
     refuse(node, asker, "busy", `node ${node.name} has only reached revision ${this.reader.revision}, not ${after}`);
   }
 
@@ -112,24 +113,18 @@ export class Watchers {
    *
    * @internal
    */
-  addQuery(asker: Asker, key: string, seen: SeenAnswer, timeoutMs: number): void {
+  addQuery(asker: Asker, call: Call, seen: SeenAnswer, deadlineMs: number): void {
     const { node } = this;
-    const decline = (): void =>
-      refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
     this.#end(asker.requestId);
-    const { queries } = node.execution.runtime;
-    if (!queries.canWatch(key)) return decline();
-    this.#park(
+    this.#park<QueryNews>(
       asker,
-      timeoutMs,
-      (wake) =>
-        queries.live!.subscribe(new Call("query", key, asker.token), {
-          seen,
-          wake: (news) => {
-            if (news === "no_room") noteLack(node, "watchers");
-            wake(typeof news === "string" ? decline : () => respondWithRun(node, asker, key, "local", news));
-          },
-        }),
+      deadlineMs,
+      (wake) => node.execution.runtime.queries!.live.subscribe(call, { seen, wake }),
+      (news) => {
+        if (typeof news !== "string") return respondToQuery(node, asker, "local", news);
+        if (news === "no_room") noteLack(node, "watchers");
+        refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
+      },
     );
   }
 
@@ -140,7 +135,7 @@ export class Watchers {
    */
   reviewQueries(): void {
     this.#sweep();
-    this.node.execution.runtime.queries.live?.review();
+    this.node.execution.runtime.queries?.live.review();
   }
 
   /**
@@ -149,7 +144,7 @@ export class Watchers {
    * @internal
    */
   changes(target: Target, after: number): ChangesResult | GapResult {
-    return this.reader.read(target, after, this.#forChanges.skipIdle(target, instanceAbove(after)));
+    return this.reader.changes(target, after, this.#subscriptions.skipIdle(target, instanceAbove(after)));
   }
 
   /**
@@ -159,22 +154,23 @@ export class Watchers {
     return this.node.instanceNumber - from >= FAR_BEHIND || this.#ageOf(from) >= REPORTED_AGE;
   }
 
-  readonly #ageOf = (from: number): number =>
-    from < this.node.instanceNumber ? Math.max(this.reader.ageOf(from), this.#writes.ageOf(from)) : 0;
+  readonly #ageOf = (from: number): number => from < this.node.instanceNumber ? this.reader.ageOf(from) : 0;
 
-  #park(asker: Asker, timeoutMs: number, subscribe: (wake: Wake) => Cancel | null): void {
+  #park<Result>(
+    asker: Asker,
+    deadlineMs: number,
+    subscribe: (wake: (result: Result) => void) => Cancel | null,
+    send: (result: Result) => void,
+  ): void {
     const { node, node: { env } } = this;
     this.#sweep();
     if (this.size >= MAX_WATCHERS) {
       noteLack(node, "watchers");
       return refuse(node, asker, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
     }
-    const deadlineMs = env.now() + timeoutMs;
     const cancel = subscribe((result) => {
       this.#end(asker.requestId);
-      if (env.now() >= deadlineMs) return;
-      if (typeof result === "function") result();
-      else respond(node, asker, result);
+      if (env.now() < deadlineMs) send(result);
     });
     if (cancel === null) return;
     this.#watches.set(asker.requestId, { asker, deadlineMs, cancel });
@@ -189,18 +185,10 @@ export class Watchers {
    */
   subscribe({ key, prefix = false }: Target, from: number, wake: (result: UpdatesResult) => void): Cancel | null {
     const target = { key, prefix };
-    const read = (start: number, record?: InstanceChanges): UpdatesResult | null => {
-      if (record !== undefined) return { result: "updates", from, next: start + 1, updates: updatesOf(record, target) };
-      const found = this.#updates(target, from, start);
-      const hasNews = found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber;
-      return hasNews || this.#ageOf(from) >= REPORTED_AGE ? found : null;
-    };
-    return this.#forUpdates.add({ target, from, read, wake });
-  }
-
-  #updates(target: Target, from: number, start: number): UpdatesResult {
-    const found = this.#writes.since(target, start);
-    return { result: "updates", ...found, from: found.from > start ? found.from : from };
+    return this.#subscribe(target, from, wake, (start, record) => {
+      const found = this.reader.updates(target, from, start, record);
+      return [found, found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber];
+    });
   }
 
   /**
@@ -209,19 +197,31 @@ export class Watchers {
    * @internal
    */
   subscribeToChanges(target: Target, after: number, wake: (result: ChangesResult | GapResult) => void): Cancel | null {
-    const from = instanceAbove(after);
-    const read = (start: number, record?: InstanceChanges) => {
-      const { instanceNumber, state: { store } } = this.node;
+    return this.#subscribe(target, instanceAbove(after), wake, (start, record) => {
+      const found = this.reader.changes(target, after, start, record);
+      const hasNews = found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision;
+      return [found, hasNews || after >= revisionAt(start)];
+    });
+  }
+
+  /**
+   * A waiting subscription records its target as unchanged since `from`, and other watchers rely on that. So it waits
+   * only if the reader has found nothing in whole instances of the history.
+   */
+  #subscribe<Result>(
+    target: Target,
+    from: number,
+    wake: (result: Result) => void,
+    readFrom: (start: number, record?: InstanceChanges) => readonly [result: Result, mustAnswer: boolean],
+  ): Cancel | null {
+    const read = (start: number, record?: InstanceChanges): Result | null => {
+      const { instanceNumber, state: { store: { history } } } = this.node;
       const isAging = this.#ageOf(from) >= REPORTED_AGE;
       if (start >= instanceNumber && !isAging) return null;
-      const found = this.reader.read(target, after, start, record);
-      if (found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision) return found;
-      // Waiting would record the target as unchanged since `start`, which is wrong for watchers that have seen less
-      // than this one.
-      const hasSeenMore = after >= revisionAt(start) || start < store.history.from(instanceNumber);
-      return hasSeenMore || isAging ? found : null;
+      const [result, mustAnswer] = readFrom(start, record);
+      return mustAnswer || isAging || start < history.from(instanceNumber) ? result : null;
     };
-    return this.#forChanges.add({ target, from, read, wake });
+    return this.#subscriptions.add({ target, from, read, wake });
   }
 
   /**
@@ -245,10 +245,26 @@ export class Watchers {
     }
   }
 
-  /** Call this when an instance was applied with these results. */
+  /** Call this when an instance was applied. */
   applied(): void {
-    this.#writes.applied();
-    this.#notify();
+    const { instanceNumber, state: { store: { history } }, execution: { runtime: { queries } } } = this.node;
+    const unseen = this.#unseen;
+    this.#unseen = instanceNumber;
+    const live = queries?.live.isEmpty ? undefined : queries?.live;
+    if (this.#subscriptions.isEmpty && live === undefined) return;
+    if (unseen > instanceNumber || unseen < history.from(instanceNumber)) {
+      live?.invalidateAll();
+      return this.#subscriptions.interrupt(Math.min(unseen, instanceNumber));
+    }
+    for (const [record] of history.since(unseen)) {
+      if (isSkip(record)) {
+        live?.invalidateAll();
+        return this.#subscriptions.interrupt(record[0]);
+      }
+      if (!this.#subscriptions.isEmpty) this.#subscriptions.notify(record);
+      if (live !== undefined) { for (const change of record[1]) if (isKeyChange(change)) live.changed(change[0]); }
+    }
+    this.#subscriptions.reportProgress(this.#ageOf);
   }
 
   /**
@@ -256,24 +272,9 @@ export class Watchers {
    * instances.
    */
   skipped(): void {
-    this.#writes.skipped();
-    this.#notify();
-  }
-
-  #notify(): void {
-    const { instanceNumber, state: { store } } = this.node;
-    const unseen = Math.min(this.#unseen, instanceNumber);
-    const hasGoneBack = this.#unseen > instanceNumber;
-    this.#unseen = instanceNumber;
-    if (!this.#forUpdates.isEmpty) {
-      notify(this.#forUpdates, unseen, hasGoneBack ? null : this.#writes.recordsSince(unseen));
-      this.#forUpdates.reportProgress(this.#ageOf);
-    }
-    if (this.#forChanges.isEmpty) return;
-    const history = store.history;
-    const isKnown = !hasGoneBack && history.from(instanceNumber) <= unseen;
-    notify(this.#forChanges, unseen, isKnown ? history.since(unseen).map(([record]) => record) : null);
-    this.#forChanges.reportProgress(this.#ageOf);
+    this.node.state.store.history.covers(this.node.instanceNumber);
+    this.node.execution.runtime.queries?.live.invalidateAll();
+    this.applied();
   }
 
   #sweep(): void {
@@ -289,14 +290,5 @@ export class Watchers {
     watch.cancel();
     this.#watches.delete(requestId);
     this.#byClient.remove(watch.asker.address, requestId);
-  }
-}
-
-/** `records` are those from the instance `unseen` on; `null` if some are missing. */
-function notify<T>(subscriptions: Subscriptions<T>, unseen: number, records: Iterable<InstanceChanges> | null): void {
-  if (records === null) return subscriptions.interrupt(unseen);
-  for (const record of records) {
-    if (isSkip(record)) return subscriptions.interrupt(record[0]);
-    subscriptions.notify(record);
   }
 }

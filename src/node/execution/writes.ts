@@ -19,9 +19,8 @@ import { Administration } from "./administration.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { deletedCountOf } from "./deletion_counts.ts";
 import { adviceForFullStore } from "./quota.ts";
-import { redirection, refuse, respond } from "./replies.ts";
-import { refuseUntilReceived } from "./store_replies.ts";
-import { NO_BATCHES, takesBatches } from "./batch_replies.ts";
+import { NO_BATCHES, redirection, refuse, respond } from "./replies.ts";
+import { refuseUntilReceived } from "./availability.ts";
 import { BAD_BATCH, isPlainBatch, mayAwaitBootstrap, sizeError } from "./update_limits.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { failedStepOf, lacksIn } from "../../protocol/result_text.ts";
@@ -91,7 +90,9 @@ export class Writes {
     if (update.batch !== undefined && !isPlainBatch(update)) {
       return refuse(node, asker, "refused", BAD_BATCH, "invalid");
     }
-    if (update.batch !== undefined && !takesBatches(node)) return refuse(node, asker, "unsupported", NO_BATCHES);
+    if (update.batch !== undefined && node.execution.runtime.queries === null) {
+      return refuse(node, asker, "unsupported", NO_BATCHES);
+    }
     if (update.idempotencyKey !== undefined && !node.state.hasMachine) {
       const { text, code } = REFUSALS.noIdempotency();
       return refuse(node, asker, "refused", text, code);

@@ -37,12 +37,6 @@ export interface Asker {
   /** The ID of its request. */
   readonly requestId: string;
   /**
-   * The name of the HTTP token for which it asks.
-   *
-   * @internal
-   */
-  readonly token?: string | undefined;
-  /**
    * Set if the response is never encoded.
    *
    * @internal

@@ -8,7 +8,6 @@ import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ServingNode } from "../execution/serving_node.ts";
 import { defaultKeyValue, respond } from "../execution/replies.ts";
-import { takesBatches } from "../execution/batch_replies.ts";
 import { briefStatus } from "./brief_status.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
@@ -136,7 +135,7 @@ export class Health {
       voters: this.#voters(poll),
       troubles: this.#diagnostics(troubles),
       rules: { version: PROTOCOL_VERSION, next: null, lacking: [] },
-      ...(takesBatches(node) && { takesBatches: true }),
+      ...(node.execution.runtime.queries !== null && { takesBatches: true }),
       ...(programs.length > 0 && { programs }),
       ...(machine !== undefined && { machine }),
       ...this.size,

@@ -5,7 +5,7 @@ import { type ClientRequest, type ClientResponse, isLiveCheck, PING } from "../.
 import { setBounded } from "../../common/bounded_map.ts";
 import { isMigration } from "../../machine/run/maintenance_updates.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
-import { MAX_READS } from "../../node/execution/reads.ts";
+import { MAX_READS } from "../../node/execution/read_barrier.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";

@@ -6,7 +6,7 @@ import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { ChainMessage, Position } from "../../protocol/messages.ts";
 import type { Poll } from "../../node/membership/polls.ts";
-import { Reads } from "../../node/execution/reads.ts";
+import { ReadBarrier } from "../../node/execution/read_barrier.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Subject } from "../storms/subject.ts";
@@ -67,21 +67,21 @@ class ZombieHost extends Host {
 export const WITH_ZOMBIE: Subject = { ...WITH_CHURN, hostClass: ZombieHost, tolerates: ["promises", "chain"] };
 
 /** Answers immediately with its own value. */
-class NoQuorumReads extends Reads {
+class NoQuorumReads extends ReadBarrier {
   protected override isCurrent(_poll: Poll | null): boolean {
     return true;
   }
 }
 
 /** Serves reads locally as soon as a quorum has promised, without a lease. */
-class LeaselessLocalReads extends Reads {
+class LeaselessLocalReads extends ReadBarrier {
   protected override isCurrent(poll: Poll | null): boolean {
     return this.node.paxos.proposer.leading || super.isCurrent(poll);
   }
 }
 
 /** Counts a member's response regardless of its storage ID. */
-class AnyStorageIdReads extends Reads {
+class AnyStorageIdReads extends ReadBarrier {
   protected override isCurrent(poll: Poll | null): boolean {
     return super.isCurrent(
       poll && { ...poll, answers: new Map([...poll.answers].map((answer) => this.#withRecordedStorageId(answer))) },
@@ -105,7 +105,7 @@ class ReplacedStorageIdReads extends AnyStorageIdReads {
   }
 }
 
-class NonMemberQuorumReads extends Reads {
+class NonMemberQuorumReads extends ReadBarrier {
   protected override isCurrent(poll: Poll | null): boolean {
     const { instanceNumber, state: { members } } = this.node;
     const answers = [...poll?.answers.values() ?? []].filter((at) =>
@@ -115,8 +115,11 @@ class NonMemberQuorumReads extends Reads {
   }
 }
 
-function nodeWithReads(readsClass: typeof Reads, Base: typeof ReplicatedValue = PlainNode): typeof ReplicatedValue {
-  return withParts(Base, { Reads: readsClass });
+function nodeWithReads(
+  readsClass: typeof ReadBarrier,
+  Base: typeof ReplicatedValue = PlainNode,
+): typeof ReplicatedValue {
+  return withParts(Base, { ReadBarrier: readsClass });
 }
 
 export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], [

@@ -37,8 +37,8 @@ class WrongKeyConditionState extends ChainState {
   /** Replaces the condition with one that holds exactly if the default key has the expected value. */
   #judgedByDefaultKey(update: Update): Update {
     if (update.expect === undefined || !update.key) return update;
-    const value = this.read(update.key);
-    return { ...update, expect: update.expect === this.read("") ? value : `not ${value}` };
+    const value = this.store.read(update.key);
+    return { ...update, expect: update.expect === this.store.read("") ? value : `not ${value}` };
   }
 }
 
@@ -71,7 +71,7 @@ class ExpiredAsNotChosenWrites extends Writes {
 class EarlyConditionWrites extends Writes {
   override propose(asker: Asker, request: ProposeRequest): void {
     const { expect, key = "" } = request.update;
-    if (expect === undefined || expect === this.node.state.read(key)) {
+    if (expect === undefined || expect === this.node.state.store.read(key)) {
       return super.propose(asker, request);
     }
     respond(this.node, asker, {

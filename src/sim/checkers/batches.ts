@@ -1,7 +1,8 @@
+import { Call } from "../../machine/run/call.ts";
 import type { ChainState } from "../../store/chain_state.ts";
 import type { ClientRequest, ClientResponse, GetRequest } from "../../protocol/requests.ts";
 import type { BatchAnswer } from "../../protocol/responses.ts";
-import { readAtMaster, readDirectly } from "../../node/execution/batch_replies.ts";
+import { readAtMaster, readDirectly } from "../../node/execution/query_replies.ts";
 import { commandsOf } from "../../machine/run/call.ts";
 import type { BatchResult } from "../../store/entry.ts";
 import { fromJson } from "../../common/json.ts";
@@ -106,7 +107,7 @@ export class BatchedReadChecker implements Checker {
       if (snapshot === undefined) continue;
       this.reference.restore(snapshot);
       try {
-        if (timeless(this.reference.read(query, at)) === timeless(answer)) return true;
+        if (timeless(this.reference.query(new Call("query", query), at)) === timeless(answer)) return true;
       } catch {
         // The node may have had another build, which can read this state.
         return true;

@@ -1,6 +1,5 @@
 import { Random } from "../../machine/define/random.ts";
 import { type ClientRequest, OPEN_ID } from "../../protocol/requests.ts";
-import { takesBatches } from "../../node/execution/batch_replies.ts";
 import { batchCommand } from "../../machine/run/call.ts";
 import type { BatchCommand } from "../../store/entry.ts";
 import { fnv1a } from "../../common/hash.ts";
@@ -86,7 +85,7 @@ export class BatchWorkload {
 
   #takesBatches(name: string): boolean {
     const node = this.world.hosts.get(name)?.node;
-    return !!node && takesBatches(node);
+    return !!node?.execution.runtime.queries;
   }
 
   /** This follows no redirects, so commands go to the master. */

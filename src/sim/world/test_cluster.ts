@@ -99,7 +99,7 @@ export class TestCluster {
 
   /** Returns the latest value that a node has learned; `null` if there is none, or if the node is not running. */
   valueAt(node: string): string | null {
-    return this.#world.hosts.get(checked(node))!.node?.state.read("") ?? null;
+    return this.#world.hosts.get(checked(node))!.node?.state.store.read("") ?? null;
   }
 
   /** Kills a node. Its disk survives. */

@@ -3,8 +3,7 @@ import { LiveNode } from "../../../src/client/calls/live_node.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Exchange } from "../../../src/client/transport/exchange.ts";
 import { openLocalClient } from "../../../src/embed/own_node.ts";
-import { Reads } from "../../../src/node/execution/reads.ts";
-import { respondList } from "../../../src/node/execution/store_replies.ts";
+import { ReadBarrier, type WaitingRead } from "../../../src/node/execution/read_barrier.ts";
 import { parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { Connection } from "../../../src/system/net/connection.ts";
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
@@ -83,7 +82,7 @@ systemTest("a live query at a slow node does not draw other calls there", () =>
 
 systemTest("a live query goes to other nodes if its own has no room", () =>
   run(async (site, add) => {
-    site.node("A").server.node.execution.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+    site.node("A").server.node.execution.runtime.queries!.live.subscribe = (_, { wake }) => (wake("no_room"), null);
     using client = await site.client();
     const counts = watch(site, client);
     for (let count = 2; count < 5; count++) {
@@ -170,12 +169,12 @@ longTest("the storms find a client that never checks its node", async () => {
 });
 
 longTest("the storms find a check that needs no quorum", async () => {
-  const { begin } = Reads.prototype;
-  function skipQuorum(this: Reads, ...[asker, query, deadlineMs]: Parameters<typeof begin>) {
-    if (typeof query === "string" || !("operation" in query)) begin.call(this, asker, query, deadlineMs);
-    else respondList(this.node, asker, query, "linearizable");
+  const { wait } = ReadBarrier.prototype;
+  function skipQuorum(this: ReadBarrier, read: WaitingRead) {
+    if (read.isRoutine) read.proceed();
+    else wait.call(this, read);
   }
-  const plant = ({ scheduler }: QuerySite) => scheduler.replace(Reads.prototype, { begin: skipQuorum });
+  const plant = ({ scheduler }: QuerySite) => scheduler.replace(ReadBarrier.prototype, { wait: skipQuorum });
   await assertRejects(() => storms(plant), Error, "is stale");
 });
 

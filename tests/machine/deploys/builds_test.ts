@@ -109,7 +109,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = filled();
     cluster.deploy(build("first"), "A");
     cluster.reboot(["B"]);
-    assert(cluster.runUntil(() => cluster.node("A").state.read("_machine/payments/#a0") === "100"));
+    assert(cluster.runUntil(() => cluster.node("A").state.store.read("_machine/payments/#a0") === "100"));
     let conversions = 0;
     cluster.Machine = build("second", (euros) => (conversions++, right(euros)));
     cluster.restart(["B", "C"]);

@@ -3,6 +3,7 @@ import { collection, machine, type MigrationStep } from "../../../src/machine/ma
 import type { ClientResponse } from "../../../src/protocol/requests.ts";
 import { assert } from "../../assert.ts";
 import { type MachineCluster, spend } from "../machine_cluster.ts";
+import { queryState } from "../../support/queries.ts";
 
 export type Card = Record<string, string>;
 
@@ -58,7 +59,7 @@ export function troublesOf(cluster: MachineCluster, name: string): unknown[] {
 }
 
 export function readAt(cluster: MachineCluster, name: string, ...call: unknown[]): unknown {
-  return JSON.parse(cluster.node(name).state.read(JSON.stringify(call)) ?? "null");
+  return JSON.parse(queryState(cluster.node(name).state, JSON.stringify(call)) ?? "null");
 }
 
 /** Sends a call to a node and follows redirects. Returns the answer and who gave it, and throws at a refusal. */

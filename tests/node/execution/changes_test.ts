@@ -48,12 +48,12 @@ Deno.test("changes resume within an instance, and include deletions and expiry b
   assertEquals(expect(cluster, "changes", answers).through, now(cluster));
 });
 
-Deno.test("watch reports a write that changes no row in its place among the others", () => {
+Deno.test("watch reports each change within an instance, and no deletion of an absent key", () => {
   const cluster = clusterOf();
   const sent = [null, "x", null, null, "y"].map((value) => send(cluster, proposal({ key: "k", value })));
   expect(cluster, "proposed", sent.at(-1)!);
   const { updates } = expect(cluster, "updates", send(cluster, { operation: "watch", key: "k", from: 1, timeoutMs }));
-  assertEquals(updates, [null, "x", null, null, "y"].map((value) => [1, value]));
+  assertEquals(updates, ["x", null, "y"].map((value) => [1, value]));
 });
 
 Deno.test("answers are limited in size and in what they scan, and never split a transaction", () => {

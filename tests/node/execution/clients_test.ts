@@ -34,7 +34,7 @@ Deno.test("an update retried on any node is applied once and gets the same respo
   const late = cluster.request("B", request);
   cluster.run(100);
   assertEquals(late.map(formatResult), ["chosen 1"]);
-  assertEquals(cluster.node("A").state.read(""), "y");
+  assertEquals(cluster.node("A").state.store.read(""), "y");
 });
 
 Deno.test("an update that times out without a quorum is unknown, and may still be chosen (C3)", () => {
@@ -47,7 +47,7 @@ Deno.test("an update that times out without a quorum is unknown, and may still b
   assertEquals(responses.map(formatResult), ["unknown"]);
   cluster.heal();
   cluster.run(5000);
-  assertEquals(cluster.node("B").state.read(""), "x");
+  assertEquals(cluster.node("B").state.store.read(""), "x");
 });
 
 Deno.test("a client gets its outcome when the node learns it from a snapshot", () => {

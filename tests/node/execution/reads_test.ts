@@ -1,6 +1,6 @@
 // Linearizable quorum reads.
 import type { Position } from "../../../src/protocol/messages.ts";
-import { MAX_POLLS, MAX_READS } from "../../../src/node/execution/reads.ts";
+import { MAX_POLLS, MAX_READS } from "../../../src/node/execution/read_barrier.ts";
 import { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { accept, accepted } from "../../paxos/instance/ids.ts";

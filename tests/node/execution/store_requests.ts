@@ -43,7 +43,8 @@ export function register(cluster: VirtualCluster, ttlMs: number): () => boolean 
   cluster.run(50);
   // A restarted node may not have the key yet.
   const { instanceNumber } = cluster.node("A");
-  return () => cluster.nodes.some((node) => node.instanceNumber >= instanceNumber && node.state.read("k") === null);
+  return () =>
+    cluster.nodes.some((node) => node.instanceNumber >= instanceNumber && node.state.store.read("k") === null);
 }
 
 export function clusters(): VirtualCluster[] {

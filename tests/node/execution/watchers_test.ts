@@ -38,8 +38,8 @@ Deno.test("a watcher is notified of updates to its key only", () => {
   const unnamed = watch(cluster, "B", 1);
   choose(cluster, ["x"]);
   assertEquals([batches(named), batches(unnamed)], [[], [[1, [[1, "x"]], 2]]]);
-  choose(cluster, [null], "k");
-  assertEquals(batches(named), [[1, [[2, null]], 3]]);
+  choose(cluster, [null, "y"], "k");
+  assertEquals(batches(named), [[1, [[3, "y"]], 4]], "deleting an absent key is no update");
 });
 
 Deno.test("a watch replays past updates in order and omits rejected ones", () => {
@@ -115,7 +115,7 @@ longTest("watchers beyond the limit are refused, and expired watchers get no res
   assertEquals(cluster.node("A").execution.watchers.size, 0);
 });
 
-Deno.test("the watch history keeps the updates before and after skipped instances", () => {
+Deno.test("a node that has received a whole store reports a gap, and the updates after it", () => {
   const cluster = new VirtualCluster();
   for (const name of "AB") {
     cluster.crash(name);
@@ -134,7 +134,7 @@ Deno.test("the watch history keeps the updates before and after skipped instance
     const answer = Object(answers[0]);
     return [answer.from, answer.next, answer.updates];
   });
-  assertEquals(batches, [[1, 2, [[1, "before"]]], [4, 5, [[4, "after"]]]]);
+  assertEquals(batches, [[4, 5, [[4, "after"]]], [4, 5, [[4, "after"]]]]);
 });
 
 Deno.test("a snapshot is no gap for a key whose value is older than the watch", () => {
@@ -146,5 +146,5 @@ Deno.test("a snapshot is no gap for a key whose value is older than the watch", 
   choose(cluster, [null], "deleted");
   cluster.heal();
   cluster.run(2000);
-  assertEquals(waiting.map(batches), [[], [[6, [], 6]], [[6, [], 6]]]);
+  assertEquals(waiting.map(batches), [[[4, [], 6]], [[6, [], 6]], [[6, [], 6]]]);
 });

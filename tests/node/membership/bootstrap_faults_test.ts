@@ -24,7 +24,11 @@ Deno.test("racing create requests produce one cluster, and a repeated one change
   choose(cluster, "A", "x");
   assertEquals([..."ABC"].map((name) => create(cluster, name)), ["created", "created", "created"]);
   cluster.run(5000);
-  assertEquals([clusterIds(cluster).length, cluster.nodes.map(({ state }) => state.read(""))], [1, ["x", "x", "x"]]);
+  assertEquals([clusterIds(cluster).length, cluster.nodes.map(({ state }) => state.store.read(""))], [1, [
+    "x",
+    "x",
+    "x",
+  ]]);
 });
 
 Deno.test("a create request that was meant for a lost disk creates no cluster (M4)", () => {
@@ -111,7 +115,7 @@ Deno.test("a node that a delayed heartbeat has left alone in a cluster chooses n
   for (const name of "AB") assertStringIncludes(trouble(cluster, name, "separate_clusters"), "has the cluster ID");
   cluster.wipe("A");
   start(cluster, "A", ON_REQUEST);
-  assertEquals([voters(cluster), cluster.node("A").state.read("")], ["ABC", "x"]);
+  assertEquals([voters(cluster), cluster.node("A").state.store.read("")], ["ABC", "x"]);
 });
 
 Deno.test("a delayed heartbeat from before the bootstrap does not let two empty nodes create a second cluster (M4)", () => {
@@ -151,7 +155,11 @@ Deno.test("an empty node that hears each member while it is empty, but never all
   assert(create(cluster, "E") !== "created");
   cluster.heal();
   cluster.run(20_000);
-  assertEquals([voters(cluster), clusterIds(cluster), cluster.node("E").state.read("")], ["ABCDE", ["first"], "x"]);
+  assertEquals([voters(cluster), clusterIds(cluster), cluster.node("E").state.store.read("")], [
+    "ABCDE",
+    ["first"],
+    "x",
+  ]);
 });
 
 for (const waitForAll of [false, true]) {
@@ -169,7 +177,7 @@ for (const waitForAll of [false, true]) {
     assertEquals([write(cluster, "A", "Bob"), read.filter(({ result }) => result === "value")], ["unknown", []]);
     assertStringIncludes(create(cluster, "A"), "no answer from C");
     start(cluster, "C", { waitForAll });
-    assertEquals([clusterIds(cluster), cluster.nodes.map(({ state }) => state.read(""))], [created, [
+    assertEquals([clusterIds(cluster), cluster.nodes.map(({ state }) => state.store.read(""))], [created, [
       "Ann",
       "Ann",
       "Ann",

@@ -53,7 +53,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
       cluster.run(1000);
       cluster.crash(second);
       start(cluster, late);
-      assertEquals(cluster.node(late).state.read("")?.length, 200_000);
+      assertEquals(cluster.node(late).state.store.read("")?.length, 200_000);
       choose(cluster, late, "y");
     }
   });

@@ -47,7 +47,7 @@ Deno.test("a node of an earlier cluster changes nothing, and both sides report i
   cluster.send("C", "A", { type: "accept", instanceNumber, proposalId, value: {}, clusterId: "first" });
   cluster.run(10_000);
   assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
-  assertEquals(cluster.node("C").state.read(""), "old");
+  assertEquals(cluster.node("C").state.store.read(""), "old");
   const told = (name: string) => cluster.node(name).membership.voter.troubles.map(({ text }) => text).join();
   assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
   assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
@@ -68,7 +68,7 @@ Deno.test("an empty node that first meets a node of an earlier cluster finds the
   );
   cluster.heal();
   assert(cluster.runUntil(() => node.membership.voter.hasVote, 5000));
-  assertEquals([node.state.clusterId, node.state.read("")], [
+  assertEquals([node.state.clusterId, node.state.store.read("")], [
     cluster.node("A").state.clusterId,
     "new",
   ]);
@@ -86,7 +86,7 @@ function misled(oldDisk: string, nodes = "ABC") {
   for (const name of nodes.replace("C", "")) cluster.cut(name, "D");
   cluster.start("D", { join: true });
   cluster.run(5000);
-  assertEquals(cluster.node("D").state.read(""), "old");
+  assertEquals(cluster.node("D").state.store.read(""), "old");
   return cluster;
 }
 
@@ -108,7 +108,7 @@ Deno.test("updates that wait for a dead cluster do not reach the live one (M13)"
     cluster.propose("D", null, { steps, session: [1, "transaction", 1] }, 60_000),
     cluster.propose("D", "1", { key: "y", session: [1, "write", 1] }, 60_000),
   );
-  assertEquals(["", "x", "y"].map((key) => cluster.node("A").state.read(key)), ["new", null, null]);
+  assertEquals(["", "x", "y"].map((key) => cluster.node("A").state.store.read(key)), ["new", null, null]);
 });
 
 Deno.test("a removal and a skip that wait for a dead cluster do not reach the live one (M13)", () => {
@@ -188,6 +188,6 @@ Deno.test("a node that waits for its cluster does not follow a minority of anoth
   cluster.start("D", { join: true });
   cluster.run(1000);
   cluster.start("C");
-  assert(!cluster.runUntil(() => cluster.node("D").state.read("") !== "new", 15_000));
+  assert(!cluster.runUntil(() => cluster.node("D").state.store.read("") !== "new", 15_000));
   assert(cluster.node("D").membership.identity.isSearching);
 });

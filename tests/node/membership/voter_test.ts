@@ -52,7 +52,7 @@ Deno.test("nobody votes in a seat that 0.9 left unfilled until a majority has ad
   cluster.run(20_000);
   assertEquals(told, [[], []]);
   const { state, membership: { voter } } = cluster.node("C");
-  assertEquals([voter.status, state.members.seatOf("C"), state.read("")], ["joining", UNFILLED_SEAT, "x"]);
+  assertEquals([voter.status, state.members.seatOf("C"), state.store.read("")], ["joining", UNFILLED_SEAT, "x"]);
   cluster.start("B");
   assert(cluster.runUntil(() => isVoter(cluster, "C"), 10_000));
   cluster.crash("B");

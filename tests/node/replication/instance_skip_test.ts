@@ -19,7 +19,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     cluster.run(100);
     assertEquals([...skipped, ...written].map(formatResult), ["chosen 10000000000", "chosen 10000000000"]);
     assertEquals(advance(cluster, via, 5).map(formatResult), ["chosen 10000000001"]);
-    assert(cluster.runUntil(() => cluster.nodes.every((node) => node.state.read("") === "x"), 3000));
+    assert(cluster.runUntil(() => cluster.nodes.every((node) => node.state.store.read("") === "x"), 3000));
   });
 }
 
@@ -36,7 +36,7 @@ Deno.test("a skip whose request has timed out is dropped, and displaces no updat
   cluster.heal();
   const answers = cluster.propose("C", "x");
   cluster.run(3000);
-  assertEquals([answers.length, cluster.node("C").state.read(""), cluster.node("C").instanceNumber], [1, "x", 2]);
+  assertEquals([answers.length, cluster.node("C").state.store.read(""), cluster.node("C").instanceNumber], [1, "x", 2]);
 });
 
 for (const order of [["patient", "abandoned"], ["abandoned", "patient"]] as const) {

@@ -117,7 +117,7 @@ Deno.test("an outvoted replica serves no client and no peer, also after a restar
     cluster.start("C");
   }
   assertEquals([...sent].filter((type) => !type.startsWith("position") && type !== "probe"), ["hello"]);
-  assertEquals([cluster.node("C").instanceNumber, cluster.node("C").state.read("")], [instanceNumber, "wrong"]);
+  assertEquals([cluster.node("C").instanceNumber, cluster.node("C").state.store.read("")], [instanceNumber, "wrong"]);
 });
 
 Deno.test("the watches and reads that wait at a replica get no value once it is outvoted", () => {
@@ -143,7 +143,7 @@ Deno.test("an outvoted replica is readmitted with a new state file", () => {
   cluster.start("C");
   assert(cluster.runUntil(() => cluster.node("C").membership.voter.hasVote, 10_000));
   assert(!cluster.runUntil(() => blamed(cluster).flat().length > 0, 15_000));
-  assertEquals(cluster.node("C").state.read(""), "right");
+  assertEquals(cluster.node("C").state.store.read(""), "right");
 });
 
 Deno.test("without a matching majority, replicas report their difference, name nobody and keep voting (M17)", () => {

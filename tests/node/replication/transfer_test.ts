@@ -128,7 +128,7 @@ Deno.test("a transfer starts over if only its lost donor knew the last decision"
   assert(cluster.node("B").replication.transfer.stage!.upTo! > cluster.node("C").instanceNumber);
   cluster.crash("A");
   cluster.heal();
-  assert(cluster.runUntil(() => cluster.node("B").state.read("") === "last", 20_000));
+  assert(cluster.runUntil(() => cluster.node("B").state.store.read("") === "last", 20_000));
 });
 
 Deno.test("two wiped members do not bootstrap a new cluster while they wait for the third one's store (S12)", () => {

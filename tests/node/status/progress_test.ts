@@ -64,7 +64,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     cluster.run(1000);
     const tooMuch = () => cluster.propose(cluster.writer, "x".repeat(2000));
     assertEquals(cluster.observe(DETECTION_MS, tooMuch), []);
-    assertEquals(cluster.node("A").state.read(""), null);
+    assertEquals(cluster.node("A").state.store.read(""), null);
     // Each conditional update of one key that succeeds needs its own instance.
     const overload = () => [1, 2, 3, 4].map(() => cluster.propose(cluster.writer, null, { expect: null }));
     assertEquals(cluster.observe(2 * DETECTION_MS, overload), []);

@@ -94,7 +94,7 @@ Deno.test("a vote that overtakes its accept causes no snapshot", () => {
   cluster.propose("A", "x");
   cluster.propose("B", "y".repeat(1000));
   cluster.run(200);
-  assertEquals([cluster.node("B").state.read("")!.length, sent.filter((text) => !text.startsWith("accept"))], [
+  assertEquals([cluster.node("B").state.store.read("")!.length, sent.filter((text) => !text.startsWith("accept"))], [
     1000,
     [],
   ]);
@@ -107,7 +107,7 @@ Deno.test("a master names no learners, even if updates are forwarded to it (L6)"
   const updates = [{ value: "forwarded", session: [instanceNumber, "s", 1] }] as const;
   cluster.send(peer!, name, { type: "forward", instanceNumber, updates });
   cluster.run(100);
-  assertEquals(master.state.read(""), "forwarded");
+  assertEquals(master.state.store.read(""), "forwarded");
   assertEquals(sent.filter((text) => text.startsWith("accepted") && !text.endsWith(name)), []);
 });
 

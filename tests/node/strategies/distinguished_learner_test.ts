@@ -13,7 +13,7 @@ function tracedCluster(): { cluster: VirtualCluster; master: string; others: str
 }
 
 const valuesOf = (cluster: VirtualCluster, names: readonly string[]) =>
-  names.map((name) => cluster.node(name).state.read(""));
+  names.map((name) => cluster.node(name).state.store.read(""));
 
 Deno.test("a decision takes four messages, and is piggybacked on the next accept (S9)", () => {
   const { cluster, master, others, sent } = tracedCluster();

@@ -50,7 +50,7 @@ Deno.test("once the cluster is idle, the former leader and the others run both p
     cluster.run(1000);
     sent.length = 0;
     assertEquals([write(cluster, name), sent[0]], [4, `${name} prepare`]);
-    assertEquals(cluster.nodes.map(({ state }) => state.read("")), ["x", "x", "x"]);
+    assertEquals(cluster.nodes.map(({ state }) => state.store.read("")), ["x", "x", "x"]);
   }
 });
 
@@ -167,6 +167,6 @@ Deno.test("followers learn a write within a second if the busy leader crashes af
   const { cluster } = loaded();
   write(cluster, "A", "last");
   cluster.crash("A");
-  assertEquals(cluster.node("B").state.read(""), "x");
-  assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => state.read("") === "last"), 1000));
+  assertEquals(cluster.node("B").state.store.read(""), "x");
+  assert(cluster.runUntil(() => cluster.nodes.every(({ state }) => state.store.read("") === "last"), 1000));
 });

@@ -136,7 +136,9 @@ Deno.test("a node's public parts can be called directly", () => {
   const watch = { operation: "watch", requestId: "w", from: null, timeoutMs: 9 } as const;
   const refusal = { result: "refused", reason: "no", requestId: "n", node: node.name } as const;
   const update = { value: "y", session: [instanceNumber, "s", 1] } as const;
-  assertEquals(told(() => node.execution.reads.begin(asker("r"), "", node.env.now() + 9)), ["value x"]);
+  const proceed = () => node.out.respond("client", refusal);
+  const read = { asker: asker("r"), deadlineMs: node.env.now() + 9, isRoutine: false, proceed };
+  assertEquals(told(() => node.execution.reads.wait(read)), ["refused"]);
   assertEquals(told(() => node.execution.watchers.add(asker("w"), watch)).length, 1);
   assertEquals(told(() => node.execution.health.ask(asker("h"), false)).length, 1);
   assertEquals(told(() => node.out.respond("client", refusal)), ["refused"]);

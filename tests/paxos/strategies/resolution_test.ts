@@ -90,7 +90,7 @@ Deno.test("another node completes a silent proposer's accepted value after 3 s",
   cluster.run(2900);
   assertEquals(cluster.chain.size, 0);
   assert(cluster.runUntil(() => cluster.node("C").instanceNumber === 2, 1000));
-  assertEquals(cluster.node("C").state.read(""), "x");
+  assertEquals(cluster.node("C").state.store.read(""), "x");
 });
 
 Deno.test("a restarted node completes a value that only it has accepted", () => {
@@ -102,7 +102,7 @@ Deno.test("a restarted node completes a value that only it has accepted", () => 
   cluster.heal();
   cluster.start("A");
   assert(cluster.runUntil(() => cluster.node("B").instanceNumber === 2, 5000));
-  assertEquals(cluster.node("B").state.read(""), "x");
+  assertEquals(cluster.node("B").state.store.read(""), "x");
 });
 
 Deno.test("a proposer that has given up a refused accept proposes again for the next client", () => {

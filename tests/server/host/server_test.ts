@@ -24,7 +24,7 @@ systemTest(
     assertEquals(await servers.stop("A"), null);
     const again = await servers.start("A");
     assert(again.node.instanceNumber >= instanceNumber);
-    assertEquals(again.node.state.read(""), "hello");
+    assertEquals(again.node.state.store.read(""), "hello");
   },
 );
 
@@ -43,7 +43,7 @@ systemTest(
       const { node } = await servers.start(name);
       assert(node.membership.voter.storageId !== storageId);
       await servers.until(`${name} has a vote`, () => node.membership.voter.hasVote);
-      assertEquals(node.state.read(""), "precious");
+      assertEquals(node.state.store.read(""), "precious");
     }
     assertEquals((await client.propose("still here")).outcome, "chosen");
   },
@@ -251,10 +251,10 @@ systemTest("a busy leader announces its last decision before it stops", async ()
     await client.propose("load", { node: "A" });
   }
   const write = client.propose("last", { node: "A", timeoutMs: 1000 });
-  await servers.until("A has learned the write", () => a!.node.state.read("") === "last");
+  await servers.until("A has learned the write", () => a!.node.state.store.read("") === "last");
   const { decidedId } = a!.node;
   await servers.stop("A");
-  await servers.until("B has learned it", () => b!.node.state.read("") === "last");
+  await servers.until("B has learned it", () => b!.node.state.store.read("") === "last");
   assertEquals(b!.node.decidedId, decidedId, "no other node had to finish the instance");
   await write;
 });

@@ -15,7 +15,7 @@ function setUp(nodes = ["A", "B", "C"]) {
   const node = cluster.node("A");
   const write = (value: string) => {
     cluster.propose("A", value, { key: "k" });
-    assert(cluster.runUntil(() => node.state.read("k") === value));
+    assert(cluster.runUntil(() => node.state.store.read("k") === value));
   };
   cluster.run(3000);
   write("old");

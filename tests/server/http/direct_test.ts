@@ -6,7 +6,7 @@ import { DirectReads } from "../../../src/server/http/direct_reads.ts";
 import { targetOf } from "../../../src/server/http/request_target.ts";
 import type { ClientRequest, ClientResult } from "../../../src/protocol/requests.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
-import { MAX_READS } from "../../../src/node/execution/reads.ts";
+import { MAX_READS } from "../../../src/node/execution/read_barrier.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { type Script, VirtualNetwork } from "../../client/virtual.ts";
 import { longTest, systemTest } from "../../permissions.ts";

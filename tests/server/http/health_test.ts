@@ -264,10 +264,10 @@ systemTest("an outvoted node fails /healthz and /readyz, and answers reads from 
   await using cluster = await HttpCluster.start({ config: { syncIntervalMs: 200 } });
   const { node } = cluster.servers.running.get("C")!;
   await until("a write succeeds", async () => (await cluster.ask("PUT", "/values/k", { body: "right" }))[0] === 200);
-  await until("C has the value", () => node.state.read("k") === "right");
+  await until("C has the value", () => node.state.store.read("k") === "right");
   await until("C is outvoted", async () => {
     // A snapshot may repair the state, and an instance that has a checksum already gets no second one.
-    if (node.state.read("k") === "right") {
+    if (node.state.store.read("k") === "right") {
       node.state.restore(JSON.parse(JSON.stringify(node.state.save()).replaceAll('"right"', '"wrong"')));
       await cluster.ask("PUT", "/values/other", { body: "1" });
     }

@@ -25,7 +25,7 @@ function setUp() {
   const text = (key: string, isLocal: boolean) => {
     if (!isLocal) quorumReads.push(key);
     const { state, instanceNumber: nodeInstanceNumber } = cluster.node(isLocal ? "A" : "B");
-    const value = state.read(key);
+    const value = state.store.read(key);
     return { outcome: "value", value, instanceNumber: instances.get(value) ?? null, nodeInstanceNumber };
   };
   const entry = (key: string, isLocal: boolean) => {
@@ -49,7 +49,7 @@ function setUp() {
   };
   const heal = () => {
     cluster.heal();
-    assert(cluster.runUntil(() => cluster.node("A").state.read("") === "first"));
+    assert(cluster.runUntil(() => cluster.node("A").state.store.read("") === "first"));
   };
   const assertWaitsForNextWrite = async () => {
     await pass(5000);

@@ -86,8 +86,8 @@ systemTest("live queries", async (t) => {
     const chosen = new LiveNode(routerOf(relayed));
     const [first] = chosen.candidates;
     const { execution: { reads } } = servers.running.get(first!)!.node;
-    reads.begin = () => {};
-    await chosen.check().finally(() => Reflect.deleteProperty(reads, "begin"));
+    reads.wait = () => {};
+    await chosen.check().finally(() => Reflect.deleteProperty(reads, "wait"));
     assert(chosen.candidates[0] !== first);
   });
 
@@ -144,7 +144,7 @@ systemTest("live queries", async (t) => {
       await book("Gus");
       assertEquals((await next).value, "Gus");
       for (const node of nodes) {
-        node.execution.runtime.queries.live!.subscribe = (_, { wake }) => (wake("no_room"), null);
+        node.execution.runtime.queries!.live.subscribe = (_, { wake }) => (wake("no_room"), null);
       }
       await book("Hal");
       assertEquals((await answers.next()).value, "Hal");

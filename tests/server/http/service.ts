@@ -119,7 +119,7 @@ export class HttpCluster implements AsyncDisposable {
   async trimHistory(): Promise<void> {
     for (const body of ["forgotten", "kept"]) await this.ask("PUT", "/values/trimmed", { body });
     const states = [...this.servers.running.values()].map(({ node }) => node.state);
-    await until("all nodes have the write", () => states.every((state) => state.read("trimmed") === "kept"));
+    await until("all nodes have the write", () => states.every((state) => state.store.read("trimmed") === "kept"));
     for (const { contents } of states) contents.history.trim(0);
   }
 

@@ -35,6 +35,6 @@ Deno.test("excessive clock drift causes a stale read but preserves agreement", (
   const { violation, world } = play(STALE_READ, { ...subject, tolerates }, "linearizability", 0);
   assertEquals(violation?.kind, "linearizability");
   assertStringIncludes(violation!.message, "read");
-  assertEquals(["A", "B"].map((name) => world.hosts.get(name)!.node!.state.read("")), ["x", "x"]);
+  assertEquals(["A", "B"].map((name) => world.hosts.get(name)!.node!.state.store.read("")), ["x", "x"]);
   assertEquals(play(STALE_READ, { ...control, tolerates }, "linearizability", 0).violation, null);
 });

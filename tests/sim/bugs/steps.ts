@@ -41,7 +41,7 @@ export const hasAccepted = (name: string, proposer: string): Condition =>
 export const knowsMaster = (name: string, master: string): Condition =>
   holdsAt(name, (node) => leaseOf(node)?.holder(node.env.now())?.node === master);
 export const hasValue = (name: string, value: string): Condition =>
-  holdsAt(name, ({ state }) => state.read("") === value);
+  holdsAt(name, ({ state }) => state.store.read("") === value);
 export const hasStaged = (name: string, key: string, value: string): Condition =>
   holdsAt(name, ({ replication: { transfer } }) => transfer.stage?.contents?.rows.get(key)?.[1] === value);
 

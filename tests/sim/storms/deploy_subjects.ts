@@ -11,6 +11,7 @@ import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import type { ChainState } from "../../../src/store/chain_state.ts";
 import { IDEMPOTENCY_TTL_MS, RepeatedKeys } from "./repeated_keys.ts";
+import { queryState } from "../../support/queries.ts";
 
 type Balances = ReadonlyMap<string, number>;
 type Options = Partial<Record<"isFixed" | "canClose" | "reindexed", boolean>>;
@@ -114,7 +115,7 @@ export class BankChecker implements Checker {
       if (this.#checkedAt.has(node)) this.#noteIndexes(node.state);
       this.#checkedAt.set(node, node.instanceNumber);
       for (const [query, expected] of Object.entries(answersOf(balances))) {
-        const answer = this.#ask(() => node.state.read(JSON.stringify([query])));
+        const answer = this.#ask(() => queryState(node.state, JSON.stringify([query])));
         const violation = answer === null ? null : compare(`${query} at node ${name}`, answer, expected);
         if (violation !== null) return violation;
       }

@@ -9,6 +9,7 @@ import type { Checker, Running, Witness } from "../../../src/sim/checkers/checke
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { compare } from "./deploy_subjects.ts";
 import { RepeatedKeys } from "./repeated_keys.ts";
+import { queryState } from "../../support/queries.ts";
 
 /** One euro in the calls of each version. The factors are primes, so a missed or repeated conversion shows. */
 export const CALL_UNITS = [NaN, 1, 2, 6, 6, 30];
@@ -93,7 +94,7 @@ export class LedgerChecker implements Checker {
     const balances = CALL_UNITS.map((unit, version) => [`["balances"]@${version}`, listed(euros, unit)] as const);
     for (const [query, expected] of [...balances.slice(1), ['["visits"]@1', listed(visits)] as const]) {
       try {
-        const violation = compare(`${query} at node ${name}`, state.read(query), expected);
+        const violation = compare(`${query} at node ${name}`, queryState(state, query), expected);
         if (violation !== null) return violation;
       } catch (error) {
         const [excuse] = EXCUSES.exec(String(error)) ?? [];

@@ -55,7 +55,7 @@ systemTest(
     const page = `POST / HTTP/1.1\r\n\r\n${JSON.stringify({ cluster: "test", requests: [propose] })}\n`;
     const [refusal, ...others] = await exchange(port, [page]);
     assertStringIncludes(refusal!, '"refused","reason":"it is not JSON"');
-    assertEquals([others, node.state.read("")], [[], null]);
+    assertEquals([others, node.state.store.read("")], [[], null]);
 
     const long = await exchange(port, ["x".repeat(MAX_LINE_BYTES + 1)]);
     assertStringIncludes(long[0]!, `a line has at most ${MAX_LINE_BYTES} bytes`);

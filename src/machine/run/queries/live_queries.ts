@@ -1,12 +1,11 @@
 import { hashOfAnswer, isBehind, supersedes } from "../../../protocol/answer_order.ts";
 import type { Call } from "../call.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../store/machine_keys.ts";
-import { ReadSet } from "./read_set.ts";
-import { isKeyChange } from "../../../store/rows/changes.ts";
-import type { QueryNews, QueryRun, QueryWatcher } from "../runtime.ts";
+import type { ReadSet } from "./read_set.ts";
+import type { SeenAnswer } from "../../../protocol/requests.ts";
 import { ReadIndex } from "./read_index.ts";
 import type { Context } from "../../../node/context.ts";
-import type { QueryRunner } from "./query_runner.ts";
+import type { Queries, QueryRun } from "./queries.ts";
 
 /** Minimum time between two rounds of query runs, so that the changes within it cause only one run of each query. */
 const COALESCE_MS = 25;
@@ -22,12 +21,25 @@ export const MAX_LIVE_WEIGHT = 32_000_000;
 /** Roughly the bytes that a key or a range takes in the index, besides its text. */
 const READ_WEIGHT = 250;
 
+/**
+ * What wakes a watcher. With `no_room`, this node cannot hold the live query, and with `unsure`, it cannot tell which
+ * answer is right. In both cases, the client must get the answer with an ordinary read.
+ *
+ * @internal
+ */
+export type QueryNews = QueryRun | "no_room" | "unsure";
+
+interface QueryWatcher {
+  readonly seen: SeenAnswer;
+  readonly wake: (news: QueryNews) => void;
+}
+
 interface LiveQuery {
   readonly id: string;
   readonly call: Call;
   readonly watchers: Set<QueryWatcher>;
   /** The last run, while nothing that it has read has changed. If it has failed, `hash` is `null`. */
-  current: QueryRun & Readonly<{ hash: number | null; hasReadTime: boolean }> | null;
+  current: Readonly<{ run: QueryRun; hash: number | null; hasReadTime: boolean }> | null;
   isScheduled: boolean;
   weight: number;
   usedAtMs: number;
@@ -45,13 +57,10 @@ export class LiveQueries {
   readonly #due = new Set<LiveQuery>();
   #weight = 0;
   #nextRoundAtMs = -Infinity;
-  /** The first instance whose changes have not been looked at. */
-  #unseen = 0;
-  /** The version of the machine in the last run. */
 
   constructor(
     private readonly node: Context,
-    private readonly runner: QueryRunner,
+    private readonly queries: Pick<Queries, "add">,
   ) {}
 
   get isEmpty(): boolean {
@@ -75,31 +84,12 @@ export class LiveQueries {
     return () => this.#remove(query, watcher);
   }
 
-  /** Call this when an instance was applied. */
-  applied(): void {
-    const { instanceNumber, state: { store } } = this.node;
-    const unseen = this.#unseen;
-    this.#unseen = instanceNumber;
-    if (this.isEmpty) return;
-    if (store.history.from(instanceNumber) > unseen) return this.invalidateAll();
-    for (const [[, changes]] of store.history.since(unseen)) {
-      for (const change of changes) if (isKeyChange(change)) this.changed(change[0]);
-    }
-  }
-
-  /** Call this when the node has started, or has replaced its state. */
-  skipped(): void {
-    this.#unseen = this.node.instanceNumber;
-    this.invalidateAll();
-  }
-
   /** Call this when the timer `live queries` expires. */
   runDue(): void {
     this.#nextRoundAtMs = this.node.env.now() + COALESCE_MS;
     for (const query of this.#due) {
-      const reads = new ReadSet();
-      const isWanted = (): boolean => query.watchers.size > 0 && !this.node.isOutvoted;
-      this.runner.add({ call: query.call, reads, isWanted, done: (run) => this.#record(query, run, reads) });
+      const isWaiting = (): boolean => query.watchers.size > 0 && !this.node.isOutvoted;
+      this.queries.add(query.call, { kind: "live", isWaiting, done: (run) => this.#record(query, run) });
     }
     this.#due.clear();
   }
@@ -163,18 +153,14 @@ export class LiveQueries {
     this.#due.add(query);
   }
 
-  #record(query: LiveQuery, run: QueryRun | null, reads: ReadSet): void {
+  #record(query: LiveQuery, run: QueryRun | null): void {
     query.isScheduled = false;
     if (query.watchers.size === 0) return;
     if (run === null) return this.#forget(query, "unsure");
-    const answer = answerOf(run);
-    query.current = {
-      ...run,
-      hash: answer === undefined ? null : hashOfAnswer(answer),
-      hasReadTime: reads.hasReadTime,
-    };
+    const reads = run.reads!;
+    query.current = { run, hash: run.failure ? null : hashOfAnswer(run.text), hasReadTime: reads.hasReadTime };
     this.#index.add(query, reads);
-    this.#weigh(query, query.id.length + (answer?.length ?? 0) + weightOf(reads));
+    this.#weigh(query, query.id.length + (run.text?.length ?? 0) + weightOf(reads));
     this.#notify(query);
     if (this.#weight > 2 * MAX_LIVE_WEIGHT) this.#forget(query);
   }
@@ -188,8 +174,8 @@ export class LiveQueries {
 
   #newsFor({ current }: LiveQuery, { seen }: QueryWatcher): QueryNews | null {
     if (current === null || current.hash === seen.hash) return null;
-    const { ranAt, hasReadTime } = current;
-    if (supersedes(ranAt, seen.ranAt, hasReadTime)) return current;
+    const { run, run: { ranAt }, hasReadTime } = current;
+    if (supersedes(ranAt, seen.ranAt, hasReadTime)) return run;
     // The answers differ, but this node's is not the later one. If this node lags, the watcher waits for it to catch
     // up. If not, the client's answer came from a node with other code or another clock, and may be obsolete.
     return isBehind([this.node.instanceNumber, hasReadTime ? ranAt[1] : Infinity], seen.ranAt) ? null : "unsure";
@@ -215,15 +201,6 @@ export class LiveQueries {
     this.#index.remove(query);
     this.#weigh(query, 0);
     this.#all.delete(query.id);
-  }
-}
-
-/** Returns `undefined` if the query has thrown. */
-function answerOf({ answer }: QueryRun): string | null | undefined {
-  try {
-    return answer();
-  } catch {
-    return undefined;
   }
 }
 

@@ -1,126 +1,300 @@
-import { OPEN_ID, TCP_ID_SUFFIX } from "../../../protocol/requests.ts";
 import { setBounded } from "../../../common/bounded_map.ts";
-import { SLOW_MS } from "../time_limit.ts";
-import type { Asker } from "../../../node/replication/pending_updates.ts";
-import type { RuntimeNode } from "../runtime_node.ts";
-import type { BatchRun, QueryRun } from "../runtime.ts";
-import { ParsedAnswer } from "./parsed_answer.ts";
-import type { QueryRunner } from "./query_runner.ts";
 import { InFlightMap } from "../../../common/in_flight_map.ts";
+import type { Asker } from "../../../node/replication/pending_updates.ts";
+import { OPEN_ID, TCP_ID_SUFFIX } from "../../../protocol/requests.ts";
+import type { QueryPosition } from "../../../protocol/responses.ts";
+import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../../store/limits.ts";
+import { type Refusal, RefusalError } from "../../../store/refusals.ts";
 import { Call } from "../call.ts";
+import { nameOf } from "../call_names.ts";
+import { describeThrown, describeWithoutValues, refusalOf } from "../machine_errors.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
+import type { Scheduler } from "../scheduler.ts";
+import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
+import { AnswerCopy } from "./answer_copy.ts";
+import { LiveQueries } from "./live_queries.ts";
+import { ReadSet } from "./read_set.ts";
 
-/** Maximum number of a token's requests that wait for their turn. */
+/** Maximum number of a token's queries that wait for their turn. */
 const MAX_WAITING = 4096;
 /** Minimum time that a request may wait for its turn. A local read may have no timeout of its own. */
 const MIN_WAIT_MS = 1000;
 /** How long after a slow query the node may still get copies of its requests. */
 const DUPLICATES_WITHIN_MS = 5000;
-const MAX_ANSWERS = 16;
+const MAX_SLOW_RUNS = 16;
+/**
+ * Maximum number of queries in a turn. All of them are announced to the `CallGuard` before the first runs, so this
+ * bounds the work that is wasted if the first is slow, and the number of calls that are suspected after a crash.
+ */
+const MAX_PER_TURN = 64;
+/** How often the bugs of one query are logged. Its callers could otherwise fill the disk. */
+const LOG_INTERVAL_MS = 10_000;
+const MAX_NAMES = 1000;
+/** A query that takes longer on average gains little from a batch, and would delay the others in it. */
+const MAX_QUICK_MS = 1;
 
-interface Waiter {
-  readonly id: string;
-  readonly deadlineMs: number;
-  /** Gets `null` if the node has no time for the query. */
-  readonly respond: (run: QueryRun | null) => void;
+/** @internal */
+export interface QueryRun {
+  readonly call: Call;
+  /** The answer as JSON; `null` if there is none, or `copy` has it. */
+  text: string | null;
+  copy: AnswerCopy | null;
+  /** What the query has thrown. */
+  failure: { readonly error: unknown } | null;
+  /** What it has read, if a live query needs to know. */
+  readonly reads: ReadSet | undefined;
+  readonly ranAt: QueryPosition;
 }
 
 /**
- * Holds the requests for queries. A request arrives here once the node's state is recent enough to answer it. Any later
- * state is recent enough too, so equal queries that wait together can share one run.
+ * A request, or a live query, that waits for runs.
+ *
+ * @internal
+ */
+export interface QueryWaiter {
+  /** A `batch` takes long answers as copies, and does not wait for an account that is slow. */
+  readonly kind: "single" | "batch" | "live";
+  readonly asker?: Asker;
+  /** Called when a query's turn has come. The query runs only if this returns `true` for one of its waiters. */
+  isWaiting(): boolean;
+  /** Gets `null` if the query was no longer wanted, or would have had to wait. */
+  done(run: QueryRun | null, position: number): void;
+}
+
+/** One query that has yet to run. `position` is its place in the waiter's request. */
+interface Job {
+  readonly call: Call;
+  waiters: { readonly waiter: QueryWaiter; readonly position: number }[];
+}
+
+/**
+ * Runs the queries of a machine. A query arrives once the node's state is recent enough to answer it. Any later state
+ * is recent enough too, so equal queries that wait together share one run.
+ *
+ * Queries wait until the node has seen all inputs that arrived together, so that those of one account can share a turn.
+ * A turn has one timeout and one crash marker, which cost more than most queries. The price is that a query may exceed
+ * the time limit by a slice.
  *
  * @internal
  */
 export class Queries {
-  /** The waiting requests by token and query, and then by sender. */
-  readonly #waiting = new InFlightMap<string, Map<string, Waiter>>();
-  /** The senders of the batches that are not answered yet. */
-  readonly #batches = new InFlightMap<string, true>();
+  readonly live: LiveQueries;
+  /** Set by a runtime that refuses some queries without running them. */
+  screen: ((call: Call) => Refusal | null) | undefined;
+  /** The waiting queries by account, which includes the token, and then by text. */
+  readonly #jobs = new InFlightMap<string, Map<string, Job>>();
+  /** The senders of the requests that are not answered yet. */
+  readonly #senders = new InFlightMap<string, true>();
   readonly #countByToken = new Map<string | undefined, number>();
+  /** The first query of each account that the scheduler does not know yet. */
+  readonly #unscheduled: Call[] = [];
+  /** The latest batch of the outbox for which `afterInputs` has been called. */
+  #endedBatch = -1;
+  /** The accounts whose queries were slow in their last turn. */
+  readonly #slowAccounts = new Map<string, true>();
   /**
-   * The answers to recent slow queries. A client repeats its request while one runs, and each copy would block the node
-   * as long. So a copy gets the same answer, which was current after the request began.
+   * Recent slow runs, by the IDs of their requests. A client repeats its request while one runs, and each copy would
+   * block the node as long. So a copy gets the same answer, which was current after the request began.
    */
-  readonly #answers = new Map<ReadonlySet<string>, Readonly<{ text: string; run: QueryRun; untilMs: number }>>();
+  readonly #slowRuns = new Map<ReadonlySet<string>, Readonly<{ run: QueryRun; untilMs: number }>>();
+  #time = { now: 0, instanceNumber: 0, untilMs: -Infinity };
+  readonly #quietUntilMs = new Map<string, number>();
 
-  constructor(private readonly node: RuntimeNode, private readonly runner: QueryRunner) {}
-
-  ask(asker: Asker, text: string, deadlineMs: number, respond: Waiter["respond"]): void {
-    const { address, requestId, token, isUnguarded } = asker;
-    const { env, state, state: { clusterId } } = this.node;
-    const id = requestId.replace(TCP_ID_SUFFIX, "");
-    for (const [ids, known] of this.#answers) {
-      if (env.now() > known.untilMs) this.#answers.delete(ids);
-      else if (ids.has(id) && known.text === text) return respond(known.run);
-    }
-    const key = `${token ?? ""} ${text}`;
-    const sender = `${address} ${requestId}`;
-    const waiters = this.#waiting.get(key) ?? new Map<string, Waiter>();
-    if (waiters.has(sender)) return;
-    if ((this.#countByToken.get(token) ?? 0) >= MAX_WAITING) return respond(null);
-    this.#count(token, 1);
-    waiters.set(sender, { id, deadlineMs: Math.max(deadlineMs, env.now() + MIN_WAIT_MS), respond });
-    if (waiters.size > 1) return;
-    this.#waiting.set(key, waiters);
-    this.runner.add({
-      call: new Call("query", text, token),
-      isUnguarded,
-      isWanted: () =>
-        state.clusterId === clusterId && !this.node.isOutvoted &&
-        [...waiters.values()].some(({ deadlineMs }) => env.now() < deadlineMs),
-      done: (run) => {
-        this.#waiting.delete(key);
-        this.#count(token, -waiters.size);
-        if (run !== null && run.tookMs >= SLOW_MS) this.#keep(text, run, [...waiters.values()]);
-        for (const { respond } of waiters.values()) respond(run);
-      },
-    });
+  constructor(
+    private readonly node: RuntimeNode,
+    private readonly scheduler: Scheduler,
+    private readonly timeLimit: TimeLimit,
+  ) {
+    this.live = new LiveQueries(node, this);
   }
 
-  /** See `BatchService.askAll`. */
-  askAll(
-    { address, requestId, token, isUnguarded }: Asker,
-    texts: readonly string[],
+  /** Runs the queries of one request. One has no run if the node has no time for it, or it would delay its batch. */
+  ask(
+    asker: Asker,
+    { calls, isBatch }: Readonly<{ calls: readonly Call[]; isBatch: boolean }>,
     deadlineMs: number,
-    respond: (runs: (BatchRun | null)[]) => void,
+    respond: (runs: readonly (QueryRun | null)[]) => void,
   ): void {
-    const { env, state, state: { clusterId } } = this.node;
-    const sender = `${address} ${requestId}`;
-    if (this.#batches.has(sender)) return;
-    const runs = texts.map((): BatchRun | null => null);
-    if ((this.#countByToken.get(token) ?? 0) + texts.length > MAX_WAITING) return respond(runs);
-    this.#batches.set(sender, true);
-    this.#count(token, texts.length);
+    const { node, node: { env, state: { clusterId } } } = this;
+    const sender = `${asker.address} ${asker.requestId}`;
+    if (this.#senders.has(sender)) return;
+    const runs = new Array<QueryRun | null>(calls.length).fill(null);
+    const token = calls[0]?.token;
+    const count = (this.#countByToken.get(token) ?? 0) + calls.length;
+    if (calls.length === 0 || count > MAX_WAITING) return respond(runs);
+    this.#senders.set(sender, true);
+    this.#countByToken.set(token, count);
     const untilMs = Math.max(deadlineMs, env.now() + MIN_WAIT_MS);
-    const isWanted = (): boolean => state.clusterId === clusterId && !this.node.isOutvoted && env.now() < untilMs;
-    let open = texts.length + 1;
-    const close = (): void => {
-      if (--open > 0) return;
-      this.#batches.delete(sender);
-      this.#count(token, -texts.length);
-      respond(runs);
+    let open = calls.length;
+    const waiter: QueryWaiter = {
+      kind: isBatch ? "batch" : "single",
+      asker,
+      isWaiting: () => node.state.clusterId === clusterId && !node.isOutvoted && env.now() < untilMs,
+      done: (run, position) => {
+        runs[position] = run;
+        if (--open > 0) return;
+        this.#senders.delete(sender);
+        const left = this.#countByToken.get(token)! - calls.length;
+        if (left === 0) this.#countByToken.delete(token);
+        else this.#countByToken.set(token, left);
+        respond(runs);
+      },
     };
-    texts.forEach((text, at) => {
-      const parsed = new ParsedAnswer(text, token);
-      const done = (run: QueryRun | null): void => {
-        runs[at] = run && { answer: run.answer, parsed };
-        close();
-      };
-      this.runner.add({ call: parsed.call, isWanted, isImpatient: true, isUnguarded, done });
-    });
-    close();
+    for (let position = 0; position < calls.length; position++) this.add(calls[position]!, waiter, position);
   }
 
-  #keep(text: string, run: QueryRun, waiters: readonly Waiter[]): void {
+  add(call: Call, waiter: QueryWaiter, position: number = 0): void {
+    for (const [ids, { run, untilMs }] of this.#slowRuns) {
+      if (this.node.env.now() > untilMs) this.#slowRuns.delete(ids);
+      else if (ids.has(originalIdOf(waiter)) && run.call.text === call.text) return waiter.done(run, position);
+    }
+    const account = this.scheduler.accountOf(call);
+    if (waiter.kind === "batch" && this.#slowAccounts.has(account)) return waiter.done(null, position);
+    const known = this.#jobs.get(account);
+    const job = known?.get(call.text);
+    if (job !== undefined) return void job.waiters.push({ waiter, position });
+    const jobs = (known ?? new Map<string, Job>()).set(call.text, { call, waiters: [{ waiter, position }] });
+    if (known !== undefined) return;
+    this.#jobs.set(account, jobs);
+    this.#unscheduled.push(call);
+    // The node proposes after it has called `afterInputs`, and that can unblock a waiting read. No further call of
+    // `afterInputs` would schedule that read's query in this batch.
+    if (this.#endedBatch === this.node.out.batch) this.afterInputs();
+  }
+
+  /** Call this at the end of each batch of inputs. */
+  afterInputs(): void {
+    this.#endedBatch = this.node.out.batch;
+    for (const call of this.#unscheduled.splice(0)) {
+      this.scheduler.schedule(call, () => this.#takeTurn(this.scheduler.accountOf(call)));
+    }
+  }
+
+  /** Runs the first queries of an account, as many as fit in the slice. Returns whether it has queries left. */
+  #takeTurn(account: string): boolean {
+    const { node: { instanceNumber, state, replication: { time } }, scheduler } = this;
+    const jobs = this.#jobs.get(account)!;
+    const now = time.forQuery;
+    const ranAt = [instanceNumber, Math.floor(now)] as const;
+    const runs: QueryRun[] = [];
+    let isGuarded = false;
+    for (const { call, waiters } of jobs.values()) {
+      let isWanted = false;
+      let takesCopy = true;
+      let reads: ReadSet | undefined;
+      for (const { waiter } of waiters) {
+        isWanted ||= waiter.isWaiting();
+        isGuarded ||= !waiter.asker?.isUnguarded;
+        takesCopy &&= waiter.kind === "batch";
+        if (waiter.kind === "live") reads = new ReadSet();
+      }
+      if (!isWanted) {
+        finish(jobs, call, null);
+        continue;
+      }
+      const copy = takesCopy ? new AnswerCopy() : null;
+      if (runs.push({ call, text: null, copy, failure: null, reads, ranAt }) === MAX_PER_TURN) break;
+    }
+    const calls = runs.map(({ call }) => call);
+    const refusals = calls.map((call) => this.screen?.(call));
+    const read = (at: number): string | null => {
+      if (refusals[at]) throw new RefusalError(refusals[at]);
+      const { call, copy, reads } = runs[at]!;
+      call.taker = copy ?? undefined;
+      return state.query(call, instanceNumber, now, reads);
+    };
+    const outcomes = runs.length === 0 ? [] : this.timeLimit.queries(calls, read, scheduler.leftMs, isGuarded);
+    let totalMs = 0;
+    for (const [at, { answer, tookMs }] of outcomes.entries()) {
+      const run = settle(runs[at]!, answer);
+      totalMs += tookMs;
+      scheduler.charge(run.call, tookMs, at === outcomes.length - 1);
+      this.#report(run);
+      if (tookMs >= SLOW_MS) this.#keep(run, jobs.get(run.call.text)!, tookMs);
+      finish(jobs, run.call, run);
+    }
+    if (totalMs > outcomes.length * MAX_QUICK_MS) this.#markSlow(account, jobs);
+    else this.#slowAccounts.delete(account);
+    if (jobs.size === 0) this.#jobs.delete(account);
+    return jobs.size > 0;
+  }
+
+  /**
+   * Runs a query at once, outside a step and without a time limit. Returns `null` if it has a bug, or is unusual. The
+   * client then sends a request for it, which counts and logs it.
+   */
+  runNow(query: string): QueryRun | null {
+    const { env, instanceNumber, state, replication: { time } } = this.node;
+    const call = new Call("query", query);
+    if (this.screen?.(call) || this.timeLimit.knownRefusal(call)) return null;
+    const startMs = env.now();
+    // Estimating the cluster's time takes as long as a small query.
+    if (startMs >= this.#time.untilMs || instanceNumber !== this.#time.instanceNumber) {
+      this.#time = { now: time.forQuery, instanceNumber, untilMs: startMs + 1 };
+    }
+    const { now } = this.#time;
+    const copy = call.taker = new AnswerCopy();
+    const run: QueryRun = { call, text: null, copy, failure: null, reads: undefined, ranAt: [instanceNumber, now] };
+    const { text, failure } = settle(run, () => state.query(call, instanceNumber, now));
+    if ((text?.length ?? 0) > MAX_UPDATE_BYTES / MAX_UNIT_BYTES) return null;
+    if (failure !== null && refusalOf(failure.error).code !== "machine") return null;
+    this.scheduler.counts.ran(call, env.now() - startMs);
+    this.#report(run);
+    return run;
+  }
+
+  /** Sends the account's batches away without their remaining runs. */
+  #markSlow(account: string, jobs: Map<string, Job>): void {
+    setBounded(this.#slowAccounts, account, true, MAX_NAMES);
+    for (const [text, job] of jobs) {
+      for (const { waiter, position } of job.waiters) if (waiter.kind === "batch") waiter.done(null, position);
+      job.waiters = job.waiters.filter(({ waiter }) => waiter.kind !== "batch");
+      if (job.waiters.length === 0) jobs.delete(text);
+    }
+  }
+
+  #keep(run: QueryRun, { waiters }: Job, tookMs: number): void {
     // A script whose IDs lack the prefix `OPEN_ID` may use one ID for all its requests. Its next request would look
     // like a copy, and get a stale answer.
-    const ids = new Set(waiters.map(({ id }) => id).filter((id) => id.startsWith(OPEN_ID)));
-    const untilMs = this.node.env.now() + run.tookMs + DUPLICATES_WITHIN_MS;
-    setBounded(this.#answers, ids, { text, run, untilMs }, MAX_ANSWERS);
+    const ids = new Set(waiters.map(({ waiter }) => originalIdOf(waiter)).filter((id) => id.startsWith(OPEN_ID)));
+    const untilMs = this.node.env.now() + tookMs + DUPLICATES_WITHIN_MS;
+    if (ids.size > 0) setBounded(this.#slowRuns, ids, { run, untilMs }, MAX_SLOW_RUNS);
   }
 
-  #count(token: string | undefined, change: number): void {
-    const count = (this.#countByToken.get(token) ?? 0) + change;
-    if (count === 0) this.#countByToken.delete(token);
-    else this.#countByToken.set(token, count);
+  /** Counts a run, and logs it if it has found a bug of the machine. */
+  #report({ call, failure }: QueryRun): void {
+    const code = failure && refusalOf(failure.error).code;
+    this.scheduler.counts.count(call, code);
+    if (code !== "machine_failed") return;
+    const { env, out } = this.node;
+    const name = nameOf(call);
+    if (env.now() < (this.#quietUntilMs.get(name) ?? -Infinity)) return;
+    setBounded(this.#quietUntilMs, name, env.now() + LOG_INTERVAL_MS, MAX_NAMES);
+    const subject = `the state machine has made a mistake in the query ${name}`;
+    const redactedText = `${subject}: ${describeWithoutValues(failure!.error)}`;
+    const text = `${subject}: ${describeThrown(failure!.error)}`;
+    out.put({ kind: "trouble", code: "query_failed", text, redactedText });
   }
+}
+
+/** Records what `answer` returns or throws. */
+function settle(run: QueryRun, answer: () => string | null): QueryRun {
+  try {
+    run.text = answer();
+  } catch (error) {
+    run.failure = { error };
+  }
+  if (run.failure !== null || run.text !== null || run.copy?.json === null) run.copy = null;
+  return run;
+}
+
+function finish(jobs: Map<string, Job>, { text }: Call, run: QueryRun | null): void {
+  const { waiters } = jobs.get(text)!;
+  jobs.delete(text);
+  for (const { waiter, position } of waiters) waiter.done(run, position);
+}
+
+/** Returns the ID that all copies of a single query's request share; empty for any other waiter. */
+function originalIdOf({ kind, asker }: QueryWaiter): string {
+  return kind === "single" ? asker!.requestId.replace(TCP_ID_SUFFIX, "") : "";
 }

@@ -1,8 +1,9 @@
-// Answers `changes` from the store's history.
-import type { ChangesResult, GapResult } from "../../../protocol/requests.ts";
+// Answers `changes` and `watch` from the store's history.
+import type { ChangesResult, GapResult, UpdatesResult } from "../../../protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../sizes.ts";
 import { historyWeightOf } from "../../../store/limits.ts";
 import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../../store/rows/changes.ts";
+import { watchedTextOf } from "../../../store/rows/row.ts";
 import { instanceOf, revisionAt, revisionOf } from "../../../store/steps.ts";
 import type { ServingNode } from "../serving_node.ts";
 import { matches, type Target } from "./subscriptions.ts";
@@ -16,7 +17,12 @@ export const MAX_SCANNED = 10_000;
 /** What examining a change counts towards the answer budget. */
 const SCAN_UNITS = 10;
 
+/** Soft limit on the total length of the values in an answer to `watch`, in UTF-16 units. */
+const MAX_UPDATE_UNITS = 8_000;
+
 type Records = Iterable<readonly [InstanceChanges, ...unknown[]]>;
+
+type Updates = [instanceNumber: number, value: string | null][];
 
 /** Returns the first instance that can have a revision above this one. */
 export function instanceAbove(revision: number): number {
@@ -46,7 +52,7 @@ export class ChangeReader {
    * Returns the changes above `after`, of which there are none before the instance `start`. A `record` is read instead
    * of the history.
    */
-  read(target: Target, after: number, start: number, record?: InstanceChanges): ChangesResult | GapResult {
+  changes(target: Target, after: number, start: number, record?: InstanceChanges): ChangesResult | GapResult {
     const store = this.node.state.store;
     if (record !== undefined) return this.#collect(target, after, [[record]], revisionAt(record[0] + 1) - 1);
     const first = store.history.from(this.node.instanceNumber);
@@ -57,6 +63,36 @@ export class ChangeReader {
       return { result: "changes", changes: [], through: this.revision };
     }
     return { result: "gap", oldest: revisionAt(first) - 1 };
+  }
+
+  /**
+   * Like `changes`, but in the form of `watch`, whose positions are instances. The answer starts later than `from` if
+   * there is a gap, and ends before the next gap.
+   */
+  updates(target: Target, from: number, start: number, record?: InstanceChanges): UpdatesResult {
+    const { instanceNumber, state: { store } } = this.node;
+    const updates: Updates = record === undefined ? [] : updatesOf(record, target);
+    const answer = (next: number): UpdatesResult => ({ result: "updates", from, next: Math.max(next, from), updates });
+    if (record !== undefined) return answer(record[0] + 1);
+    const first = store.history.from(instanceNumber);
+    if (!this.reaches(first, start)) {
+      // A value that was set before `start` proves that the watcher has missed nothing despite the gap.
+      if (!target.prefix && (store.decidedBy(target.key) ?? start) < start) return answer(instanceNumber);
+      from = start = first;
+    }
+    let units = 0;
+    let scanned = 0;
+    for (const [record] of this.recordsSince(start)) {
+      if (isSkip(record) && updates.length > 0) return answer(record[0]);
+      if (isSkip(record)) from = record[0] + 1;
+      const found = updatesOf(record, target);
+      for (const [, value] of found) units += value?.length ?? 1;
+      // A single instance always fits.
+      if ((updates.length > 0 && units > MAX_UPDATE_UNITS) || scanned >= MAX_SCANNED) return answer(record[0]);
+      updates.push(...found);
+      scanned += record[1].length;
+    }
+    return answer(instanceNumber);
   }
 
   /**
@@ -81,7 +117,7 @@ export class ChangeReader {
 
   /** `records` are complete up to the revision `last`. */
   #collect(target: Target, after: number, records: Records, last: number): ChangesResult | GapResult {
-    const budget = this.node.execution.budget.current();
+    const { budget, budget: { allowance } } = this.node.execution;
     const changes: KeyChange[] = [];
     let bytes = 0;
     let scanned = 0;
@@ -105,7 +141,7 @@ export class ChangeReader {
           changes.push(change);
           bytes += changeBytes(change);
         }
-        if (bytes + SCAN_UNITS * scanned <= budget.allowance) continue;
+        if (bytes + SCAN_UNITS * scanned <= allowance) continue;
         // The watcher asks again for the rest.
         changes.length = changes.findLastIndex((change) => revisionOf(change) < revision) + 1;
         return answer(revision - 1);
@@ -114,4 +150,15 @@ export class ChangeReader {
     }
     return answer(last);
   }
+}
+
+/** For a prefix, one `null` stands for all matching changes. A binary value counts as a deletion. */
+function updatesOf([instanceNumber, changes]: InstanceChanges, target: Target): Updates {
+  const updates: Updates = [];
+  for (const change of changes) {
+    if (!isKeyChange(change) || !matches(target, change[0])) continue;
+    if (target.prefix) return [[instanceNumber, null]];
+    updates.push([instanceNumber, watchedTextOf(change)]);
+  }
+  return updates;
 }

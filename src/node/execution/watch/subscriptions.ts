@@ -11,7 +11,7 @@ export function matches({ key, prefix }: Target, changed: string): boolean {
   return prefix ? changed.startsWith(key) : changed === key;
 }
 
-export interface Subscription<Result> {
+export interface Subscription<Result = unknown> {
   readonly target: Target;
   /** The first instance of interest. */
   readonly from: number;
@@ -19,8 +19,8 @@ export interface Subscription<Result> {
    * Returns the answer, or `null` if there is nothing to tell. The target has no change from `from` until just before
    * `start`. If `record` is given, the answer ends with that instance, and the history need not be read.
    */
-  readonly read: (start: number, record?: InstanceChanges) => Result | null;
-  readonly wake: (result: Result) => void;
+  read(start: number, record?: InstanceChanges): Result | null;
+  wake(result: Result): void;
 }
 
 /**
@@ -41,8 +41,8 @@ const MAX_REMEMBERED = 4;
  */
 const PROGRESS = { perMs: 2, burst: 1000 };
 
-interface Watched<Result> extends Target {
-  readonly waiting: Set<Subscription<Result>>;
+interface Watched extends Target {
+  readonly waiting: Set<Subscription>;
   /** From this instance on, only the instances in `changedAt` have changed the target. */
   knownFrom: number;
   changedAt: number[];
@@ -55,10 +55,10 @@ interface Watched<Result> extends Target {
  * A busy store overwrites its history within seconds. So this also remembers when each watched target has changed,
  * which spares the watcher of a quiet key a false gap, and the node a scan of its history.
  */
-export class Subscriptions<Result> {
-  readonly #keys = new Map<string, Watched<Result>>();
+export class Subscriptions {
+  readonly #keys = new Map<string, Watched>();
   /** Prefixes by their length, so that a long key costs one lookup per length in use instead of one per character. */
-  readonly #prefixes = new Map<number, Map<string, Watched<Result>>>();
+  readonly #prefixes = new Map<number, Map<string, Watched>>();
   #size = 0;
   /** The number of subscriptions. */
   waiting = 0;
@@ -84,7 +84,7 @@ export class Subscriptions<Result> {
   /**
    * Calls `wake` once. Returns a function that cancels the subscription, or `null` if `wake` was called immediately.
    */
-  add(subscription: Subscription<Result>): (() => void) | null {
+  add<Result>(subscription: Subscription<Result>): (() => void) | null {
     const { target, from } = subscription;
     this.#sweep();
     const result = subscription.read(this.skipIdle(target, from));
@@ -102,8 +102,8 @@ export class Subscriptions<Result> {
 
   /** Call this for each instance that has changed something, in order. */
   notify([instanceNumber, changes]: InstanceChanges): void {
-    const found = new Map<Watched<Result>, KeyChange[]>();
-    const note = (watched: Watched<Result> | undefined, change: KeyChange) => {
+    const found = new Map<Watched, KeyChange[]>();
+    const note = (watched: Watched | undefined, change: KeyChange) => {
       if (watched !== undefined) found.get(watched)?.push(change) ?? found.set(watched, [change]);
     };
     for (const change of changes) {
@@ -150,7 +150,7 @@ export class Subscriptions<Result> {
     this.#nextProgressAtMs = nowMs + (count - PROGRESS.burst) / PROGRESS.perMs;
   }
 
-  #wake(watched: Watched<Result>, unseen: number, record?: InstanceChanges): void {
+  #wake(watched: Watched, unseen: number, record?: InstanceChanges): void {
     for (const subscription of [...watched.waiting]) {
       if (record !== undefined && subscription.from > unseen) continue;
       const result = subscription.read(Math.max(subscription.from, unseen), record);
@@ -160,24 +160,24 @@ export class Subscriptions<Result> {
     }
   }
 
-  #find({ key, prefix }: Target): Watched<Result> | undefined {
+  #find({ key, prefix }: Target): Watched | undefined {
     return (prefix ? this.#prefixes.get(key.length) : this.#keys)?.get(key);
   }
 
-  *#all(): Generator<Watched<Result>, void> {
+  *#all(): Generator<Watched, void> {
     for (const index of [this.#keys, ...this.#prefixes.values()]) yield* index.values();
   }
 
-  #create({ key, prefix = false }: Target): Watched<Result> {
+  #create({ key, prefix = false }: Target): Watched {
     const knownFrom = this.node.instanceNumber;
-    const watched: Watched<Result> = { key, prefix, waiting: new Set(), knownFrom, changedAt: [], usedAtMs: 0 };
+    const watched: Watched = { key, prefix, waiting: new Set(), knownFrom, changedAt: [], usedAtMs: 0 };
     if (prefix && !this.#prefixes.has(key.length)) this.#prefixes.set(key.length, new Map());
     (prefix ? this.#prefixes.get(key.length)! : this.#keys).set(key, watched);
     this.#size++;
     return watched;
   }
 
-  #remove(watched: Watched<Result>, subscription: Subscription<Result>): void {
+  #remove(watched: Watched, subscription: Subscription): void {
     if (!watched.waiting.delete(subscription)) return;
     this.waiting--;
     watched.usedAtMs = this.node.env.now();

@@ -26,11 +26,11 @@ function assertWaitsForA(cluster: VirtualCluster): void {
   while (cluster.node("A").isMaster) {
     cluster.propose("B", "new");
     cluster.run(100);
-    assertEquals(cluster.node("B").state.read(""), null);
+    assertEquals(cluster.node("B").state.store.read(""), null);
   }
   cluster.run(3000);
   cluster.propose("B", "new");
-  assert(cluster.runUntil(() => cluster.node("B").state.read("") === "new", 1000));
+  assert(cluster.runUntil(() => cluster.node("B").state.store.read("") === "new", 1000));
 }
 
 Deno.test("followers with a shorter window wait out the master's lease (L12)", () => {

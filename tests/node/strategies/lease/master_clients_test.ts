@@ -18,7 +18,7 @@ Deno.test("the master serves reads while its own accept is in flight (L6)", () =
   cluster.propose(master, "x");
   cluster.run(20);
   assertEquals(cluster.get(master).map(formatResult), ["value null"]);
-  const known = others.map((name) => cluster.node(name).state.read(""));
+  const known = others.map((name) => cluster.node(name).state.store.read(""));
   assertEquals(known, [null, null]);
   cluster.heal();
   cluster.run(200);
@@ -32,7 +32,7 @@ Deno.test("a partitioned former master serves no reads until it reaches a majori
   cluster.propose(cluster.masters[0]!, "new");
   const read = cluster.get(master, { timeoutMs: 60_000 });
   cluster.run(100);
-  assertEquals([read, cluster.node(other!).state.read("")], [[], "new"]);
+  assertEquals([read, cluster.node(other!).state.store.read("")], [[], "new"]);
   cluster.heal();
   cluster.run(2000);
   assertEquals(read.map(formatResult), ["value new"]);

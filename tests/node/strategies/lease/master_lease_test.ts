@@ -148,7 +148,7 @@ Deno.test("after a full cluster restart, a master is elected only after one leas
   cluster.run(WINDOW_MS - 1);
   assertEquals(cluster.masters, []);
   elect(cluster, 200);
-  assertEquals(cluster.node("A").state.read(""), "x");
+  assertEquals(cluster.node("A").state.store.read(""), "x");
 });
 
 Deno.test("a node that adopts its own lease from before a restart needs a new lease to become master (L8)", () => {

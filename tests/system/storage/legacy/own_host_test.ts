@@ -19,6 +19,6 @@ Deno.test("with a quota, a state of a program's own host keeps its membership an
     const node = restored(name, { ...state, snapshot: { ...state.snapshot, quota: 256_000_000 } });
     assertEquals([node.membership.voter.isMember, node.save().acceptor], [true, state.acceptor]);
     node.state.apply(node.paxos.acceptor.acceptedValue!, node.instanceNumber);
-    assertEquals([node.state.read("k"), node.state.quota], ["hello", 256_000_000]);
+    assertEquals([node.state.store.read("k"), node.state.quota], ["hello", 256_000_000]);
   }
 });

@@ -1,5 +1,5 @@
 // Copying a long answer is several times faster than encoding and parsing it.
-import { type AnswerTaker, Call } from "../call.ts";
+import type { AnswerTaker } from "../call.ts";
 
 /** A shorter answer is quicker as text, because the client needs that too. */
 const MIN_UNITS = 300;
@@ -14,18 +14,14 @@ const UNUSUAL = Symbol("unusual");
 /**
  * Takes a long answer of a query as plain data. The copy equals the result of encoding and parsing the answer, and
  * shares nothing with it.
+ *
+ * @internal
  */
-export class ParsedAnswer implements AnswerTaker {
-  readonly call: Call;
+export class AnswerCopy implements AnswerTaker {
   /** `null` until the query has run, and if it has returned its answer as text. */
   json: object | null = null;
   /** About the length of `json` as text. Like a character of any text, a unit takes at most six bytes as JSON. */
   units = 0;
-
-  constructor(query: string, token?: string) {
-    this.call = new Call("query", query, token);
-    this.call.taker = this;
-  }
 
   take(answer: unknown): boolean {
     this.units = 0;

@@ -1,0 +1,103 @@
+// Turns the runs of queries into what their clients get.
+import { withoutArgument } from "../../machine/run/call.ts";
+import { refusalOf, revealingText } from "../../machine/run/machine_errors.ts";
+import type { QueryRun } from "../../machine/run/queries/queries.ts";
+import type { BatchAnswer, RefusedResult, ValueResult } from "../../protocol/responses.ts";
+import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { markOf } from "../../store/refusals.ts";
+import { valueBytes } from "../../store/sizes.ts";
+import type { Asker } from "../replication/pending_updates.ts";
+import { whyUnavailable } from "./availability.ts";
+import type { ServingNode } from "./serving_node.ts";
+import { redirection, refuse, respond, respondValue } from "./replies.ts";
+
+/** `run` is `null` if the node has no time for the query. */
+export function respondToQuery(node: ServingNode, asker: Asker, read: ValueResult["read"], run: QueryRun | null): void {
+  if (run === null) {
+    const reason = `node ${node.name} is busy with other calls of the state machine`;
+    return refuse(node, asker, "busy", `${reason}: try again later, or see paxos status`, "over_budget");
+  }
+  if (run.failure === null) return respondValue(node, asker, read, run.text, null, run.ranAt);
+  // A peer with other code may be able to answer.
+  const redirect = read === "local"
+    ? null
+    : redirection(node, node.execution.runtime.routing.peerForQuery(run.call.text));
+  respond(node, asker, redirect ?? failureOf(node, run));
+}
+
+/** A batch is only a shortcut: the client repeats a query alone if its answer is `false`. */
+export function respondToBatch(
+  node: ServingNode,
+  asker: Asker,
+  read: ValueResult["read"],
+  runs: readonly (QueryRun | null)[],
+  nodeInstanceNumber: number,
+): void {
+  const all = runs.map((run) => batchAnswerOf(node, run));
+  const units = all.reduce(
+    (sum: number, answer, at) => sum + (runs[at]?.copy?.units ?? runs[at]?.text?.length ?? valueBytes(answer)),
+    0,
+  );
+  // Within the process, only each single answer has a limit, which a copy is far below.
+  const fits = units <= MAX_UPDATE_BYTES / MAX_UNIT_BYTES || (asker.isInProcess && all.every(Array.isArray));
+  const answers = fits ? all : withinOneMessage(all);
+  const result = { result: "value", value: null, instanceNumber: null, nodeInstanceNumber, read, answers } as const;
+  respond(node, asker, result, asker.isInProcess ? 0 : units);
+}
+
+/**
+ * Runs a query for a client in the node's process, if the node has applied instance `atLeast` of this cluster. Returns
+ * `false` if the client must send a request instead. Call this only between steps, and not during a save.
+ */
+export function readDirectly(node: ServingNode, query: string, clusterId: string, atLeast: number): BatchAnswer {
+  return node.state.clusterId === clusterId && node.instanceNumber > atLeast && answerNow(node, query);
+}
+
+/** Like `readDirectly`, but linearizable. As in `ReadBarrier`, a master's state is current without a poll. */
+export function readAtMaster(node: ServingNode, query: string): BatchAnswer {
+  return node.isMaster && answerNow(node, query);
+}
+
+function answerNow(node: ServingNode, query: string): BatchAnswer {
+  return whyUnavailable(node) === null && batchAnswerOf(node, node.execution.runtime.queries?.runNow(query) ?? null);
+}
+
+function batchAnswerOf(node: ServingNode, run: QueryRun | null): BatchAnswer {
+  if (run === null) return false;
+  if (run.failure === null) return run.copy ? [run.copy.json!] : run.text;
+  // Another node may be able to answer, if it has other code, or has not crashed in this query.
+  if (node.execution.runtime.routing.isMixed) return false;
+  const result = failureOf(node, run);
+  return result.cause === "refused" && result.code !== "fatal" && result;
+}
+
+function withinOneMessage(answers: readonly BatchAnswer[]): BatchAnswer[] {
+  let freeBytes = MAX_UPDATE_BYTES;
+  return answers.map((answer) => {
+    const bytes = valueBytes(answer);
+    if (bytes > freeBytes) return false;
+    freeBytes -= bytes;
+    return answer;
+  });
+}
+
+function failureOf(node: ServingNode, { call, failure }: QueryRun): RefusedResult {
+  const { name, options, execution: { runtime: { routing } } } = node;
+  const { error } = failure!;
+  const { code, data, text } = refusalOf(error);
+  const explained = routing.refusalOfQuery(call.text) ?? { code, text };
+  if (explained.code === "unavailable") {
+    return { result: "refused", reason: explained.text, cause: "busy", code: explained.code };
+  }
+  // A query's argument may be a secret, and the runtime logs its bugs.
+  const why = (options.hasSecret && !options.showsErrors && markOf(error).redactedText) || text;
+  const revealing = revealingText(error);
+  const reason = revealing === null ? why : options.showsErrors ? revealing : `${why}: see the log of node ${name}`;
+  return {
+    result: "refused",
+    reason: `the state machine cannot read ${JSON.stringify(withoutArgument(call.text))}: ${reason}`,
+    cause: "refused",
+    code: routing.codeForClient(code, "queries", call.text),
+    ...(data && { data }),
+  };
+}
