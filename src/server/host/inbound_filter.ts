@@ -2,7 +2,7 @@ import type { RefusedResult } from "../../protocol/responses.ts";
 import type { ConflictMessage, PeerMessage } from "../../protocol/messages.ts";
 import { TCP_ID_SUFFIX } from "../../protocol/requests.ts";
 import { isFlowMessage } from "../../protocol/chunks.ts";
-import type { Input } from "../../node/ports.ts";
+import type { ClientAddress, Input } from "../../node/ports.ts";
 import {
   ANY_CLUSTER,
   type Decoded,
@@ -14,6 +14,7 @@ import {
 import { formatAddress } from "../../system/net/addresses.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { type Connection, MAX_LINE_BYTES } from "../../system/net/connection.ts";
+import type { Clients } from "./clients.ts";
 import type { NodeLog } from "./log.ts";
 import { authRefusal } from "../../system/security/auth_failures.ts";
 import { isSigned, PLAIN, type Refused } from "../../system/security/message_security.ts";
@@ -36,6 +37,8 @@ export interface InboundOptions extends TransportOptions {
   readonly clusterId?: () => string | undefined;
   /** Returns the reply to a node of another cluster. */
   readonly foreignReply?: () => ConflictMessage;
+  /** Called for each client whose connection has closed. */
+  readonly disconnected?: (client: ClientAddress) => void;
   readonly log: NodeLog;
 }
 
@@ -57,24 +60,26 @@ export class InboundFilter {
   /** When each peer was first seen in the other mode without a heartbeat. */
   readonly #unknownSinceMs = new Map<string, number>();
 
-  constructor(private readonly options: InboundOptions, private readonly transport: Transport) {
+  constructor(
+    private readonly options: InboundOptions,
+    private readonly transport: Transport,
+    private readonly clients: Clients,
+  ) {
     this.staleClients = options.security && new StaleKeyClients(options.security);
   }
 
   rejectOversized(connection: Connection): void {
-    const origin = { from: connection.stream.address, connection, protection: PLAIN };
+    const origin = { from: connection.stream.address, connection, verifiedName: null, protection: PLAIN };
     const { security, sender: { cluster } } = this.options;
     // An oversized line cannot be authenticated, so it gets no response.
     if (security !== null) connection.close();
-    else this.#refuse(undefined, { reason: `a line has at most ${MAX_LINE_BYTES} bytes` }, cluster, null, origin);
+    else this.#refuse(undefined, { reason: `a line has at most ${MAX_LINE_BYTES} bytes` }, cluster, origin);
   }
 
   /** Returns the node's inputs from one datagram or line; none if it is dropped. */
   accept(bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): readonly Input[] {
     const { security, monitor, drops } = this.options;
-    const origin = { from, connection, protection: PLAIN };
-    if (security === null) return this.#validate(decodeDatagram(decoder.decode(bytes)), null, origin);
-    const opened = security.open(bytes);
+    const opened = security?.open(bytes) ?? { sender: null, payload: bytes, protection: PLAIN };
     if ("refused" in opened) {
       monitor.onAuthFailure(formatAddress(from), opened);
       drops.count(opened.refused);
@@ -88,8 +93,13 @@ export class InboundFilter {
       return [];
     }
     // A client may send a wrapper without a message ahead of a large request.
-    if (payload.length === 0) return [];
-    return this.#validate(decodeDatagram(decoder.decode(payload)), sender, { from, connection, protection });
+    if (security !== null && payload.length === 0) return [];
+    return this.#validate(decodeDatagram(decoder.decode(payload)), {
+      from,
+      connection,
+      verifiedName: sender,
+      protection,
+    });
   }
 
   /**
@@ -104,10 +114,9 @@ export class InboundFilter {
     connection.end();
   }
 
-  /** `verifiedName` is `null` for an unauthenticated message. */
-  #validate(decoded: Decoded, verifiedName: string | null, origin: Origin): readonly Input[] {
+  #validate(decoded: Decoded, origin: Origin): readonly Input[] {
     const { sender, log, drops, allowsMixedMode } = this.options;
-    const { from, connection } = origin;
+    const { from, connection, verifiedName } = origin;
     const isForAny = (decoded.kind === "requests" || decoded.kind === "bad") && decoded.cluster === ANY_CLUSTER;
     if (decoded.cluster !== undefined && decoded.cluster !== sender.cluster && !isForAny) {
       drops.count("a datagram of another cluster");
@@ -118,7 +127,7 @@ export class InboundFilter {
         `and the request is for ${JSON.stringify(decoded.cluster)}: check the configuration`;
       if (decoded.kind === "requests") {
         const why = { reason, code: "other_cluster_name" } as const;
-        this.#refuse(decoded.requests[0]?.requestId, why, decoded.cluster, verifiedName, origin);
+        this.#refuse(decoded.requests[0]?.requestId, why, decoded.cluster, origin);
       }
       return [];
     }
@@ -150,7 +159,7 @@ export class InboundFilter {
         if (verifiedName !== null && !isClientName(verifiedName)) break;
         if (decoded.requests.length > MAX_REQUESTS) {
           const reason = `a message has at most ${MAX_REQUESTS} requests`;
-          this.#refuse(undefined, { reason }, sender.cluster, verifiedName, origin);
+          this.#refuse(undefined, { reason }, sender.cluster, origin);
           drops.count("too many requests in one message");
           return [];
         }
@@ -161,7 +170,7 @@ export class InboundFilter {
         this.staleClients?.heard(from, origin.protection);
         // The suffix identifies our own client library.
         if (connection !== null && decoded.requests[0]?.requestId.endsWith(TCP_ID_SUFFIX)) connection.reconnects = true;
-        const client = this.transport.clientAt(verifiedName, origin);
+        const client = this.clients.addRemote(origin);
         return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
       }
       case "other_protocol":
@@ -173,7 +182,7 @@ export class InboundFilter {
       case "responses":
         break;
       case "bad":
-        this.#refuse(decoded.requestId, { reason: decoded.reason }, sender.cluster, verifiedName, origin);
+        this.#refuse(decoded.requestId, { reason: decoded.reason }, sender.cluster, origin);
         drops.count("a malformed datagram");
         return [];
     }
@@ -214,14 +223,14 @@ export class InboundFilter {
   }
 
   #reply(address: Deno.NetAddr, peer: string, message: PeerMessage): void {
-    this.transport.toAddress(address, peer, encodeText(encodePeerMessage(message, this.options.sender)));
+    const bytes = encodeText(encodePeerMessage(message, this.options.sender));
+    this.transport.send(address, this.options.security?.seal(peer, bytes) ?? bytes);
   }
 
   #refuse(
     requestId: string | undefined,
     why: Pick<RefusedResult, "reason" | "code">,
     cluster: string,
-    verifiedName: string | null,
     origin: Origin,
   ): void {
     const { connection } = origin;
@@ -229,8 +238,7 @@ export class InboundFilter {
     if (requestId === undefined && connection === null) return;
     const { from: node } = this.options.sender;
     const response = { result: "refused", ...why, cause: "invalid", requestId: requestId ?? "", node } as const;
-    const [text = ""] = encodeResponses([response], cluster);
-    this.transport.toClient(this.transport.clientAt(verifiedName, origin), encodeText(text));
+    this.clients.refuse(origin, response, cluster);
     // A web page can make a browser send HTTP to this port. Closing keeps its body from being parsed as a request.
     if (requestId === undefined) connection?.end();
   }

@@ -1,20 +1,17 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
-import type { ClientAddress, Input } from "../../node/ports.ts";
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
+import type { Input } from "../../node/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import { isFlowMessage } from "../../protocol/chunks.ts";
 import { encodePeerMessage } from "../../protocol/wire/datagram.ts";
+import type { Connection } from "../../system/net/connection.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";
-import { LOCAL, ResponseBatcher } from "./response_batcher.ts";
-import { type Counts, Transport } from "./transport.ts";
+import { Clients, LOCAL } from "./clients.ts";
+import { Transport } from "./transport.ts";
 import { nextTurn } from "../../system/platform/steady_timers.ts";
 
-/** The traffic since the start of the process. */
-export interface Traffic extends Counts {
-  /** Responses to writes, by outcome. */
-  readonly outcomes: Record<ProposedResult["outcome"], number>;
-}
+export type { Traffic } from "./transport.ts";
 
 /** A burst of this many datagrams fills a third of Linux's default receive buffer. */
 export const OVERLOAD_DATAGRAMS = 64;
@@ -27,45 +24,51 @@ const RECEIVE_TICKS = 4;
 
 /** Sends and receives a node's messages. */
 export class Messenger {
-  readonly traffic: Traffic = {
-    ...{ sent: 0, sentBytes: 0, received: 0, receivedBytes: 0 },
-    outcomes: { chosen: 0, not_chosen: 0, unknown: 0 },
-  };
   #lastSent: { readonly message: PeerMessage; readonly bytes: Uint8Array } | null = null;
   readonly transport: Transport;
   readonly inbound: InboundFilter;
-  readonly #responses: ResponseBatcher;
+  readonly clients: Clients;
   /** The inputs that wait to be delivered together. */
   #burst: Input[] = [];
   #requestDatagrams = 0;
-  #onInputs: (inputs: readonly Input[]) => void = () => {};
+  /** `null` until `run` is called. */
+  #onInputs: ((inputs: readonly Input[]) => void) | null = null;
 
   constructor(readonly options: InboundOptions) {
-    this.transport = new Transport(options, this.traffic);
-    this.inbound = new InboundFilter(options, this.transport);
-    this.#responses = new ResponseBatcher(this.transport, options.sender.cluster, options.log);
+    this.transport = new Transport(options, {
+      received: this.#receive,
+      tooLong: (connection) => this.inbound.rejectOversized(connection),
+      closed: (connection) => this.clients.remove(connection).forEach((client) => options.disconnected?.(client)),
+    });
+    this.clients = new Clients(this.transport, options.sender.cluster, options.log);
+    this.inbound = new InboundFilter(options, this.transport, this.clients);
   }
 
   /** Delivers valid messages until `close`, batching those that arrive together. */
   run(received: (inputs: readonly Input[]) => void): Promise<void> {
     this.#onInputs = received;
-    // Waiting one event loop turn lets queued datagrams share a save. That adds latency, so a lone datagram is
-    // delivered at once.
-    const deliverSoon = async () => {
-      const { received } = this.traffic;
-      for (let step = 0; step < RECEIVE_TICKS; step++) await null;
-      if (this.traffic.received === received) this.#deliver();
+    return this.transport.run();
+  }
+
+  readonly #receive = (bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): void => {
+    if (this.#onInputs === null) return;
+    this.transport.traffic.received++;
+    this.transport.traffic.receivedBytes += bytes.length;
+    const inputs = this.inbound.accept(bytes, from, connection);
+    if (this.#burst.length === 0 && inputs.length > 0) {
+      if (connection === null && serverPlatform.runtime === "deno") this.#deliverSoon();
       else nextTurn(this.#deliver);
-    };
-    return this.transport.run((bytes, from, connection) => {
-      const inputs = this.inbound.accept(bytes, from, connection);
-      if (this.#burst.length === 0 && inputs.length > 0) {
-        if (connection === null && serverPlatform.runtime === "deno") deliverSoon();
-        else nextTurn(this.#deliver);
-      }
-      if (connection === null && inputs[0]?.kind === "request") this.#requestDatagrams++;
-      if (this.#burst.push(...inputs) >= MAX_BURST) this.#deliver();
-    }, (connection) => this.inbound.rejectOversized(connection));
+    }
+    if (connection === null && inputs[0]?.kind === "request") this.#requestDatagrams++;
+    if (this.#burst.push(...inputs) >= MAX_BURST) this.#deliver();
+  };
+
+  /** Waiting one event loop turn lets queued datagrams share a save. That adds latency, so a lone one does not wait. */
+  async #deliverSoon(): Promise<void> {
+    const { received } = this.transport.traffic;
+    for (let tick = 0; tick < RECEIVE_TICKS; tick++) await null;
+    if (this.transport.traffic.received === received) this.#deliver();
+    else nextTurn(this.#deliver);
   }
 
   /**
@@ -73,7 +76,7 @@ export class Messenger {
    */
   connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void {
     const { log } = this.options;
-    const from = this.#responses.addLocalClient(receive);
+    const from = this.clients.addLocal(receive);
     return (request) => {
       if (log.showsMessages) log.received(LOCAL, request);
       // The requests of one event loop turn share a save or a poll.
@@ -82,11 +85,11 @@ export class Messenger {
   }
 
   readonly #deliver = (): void => {
-    if (this.#requestDatagrams >= OVERLOAD_DATAGRAMS) this.transport.tcpFallback.onOverload();
+    if (this.#requestDatagrams >= OVERLOAD_DATAGRAMS) this.transport.overloadedAtMs = performance.now();
     this.#requestDatagrams = 0;
     const inputs = this.#burst;
     this.#burst = [];
-    this.#onInputs(inputs);
+    this.#onInputs?.(inputs);
   };
 
   /** Sends a message to a peer, best effort. */
@@ -104,19 +107,8 @@ export class Messenger {
     return this.#lastSent.bytes;
   }
 
-  /** Responds to a client, best effort. Responses from the same step share a datagram. */
-  respond(to: ClientAddress, response: ClientResponse): void {
-    if (response.result === "proposed") this.traffic.outcomes[response.outcome]++;
-    this.#responses.add(to, response);
-  }
-
-  /** Called before a save blocks the process. Responses queued by then do not depend on that save. */
-  beforeSave(): void {
-    this.#responses.flushIfLarge();
-  }
-
   close(): void {
-    this.#responses.flush();
+    this.clients.flush();
     this.transport.close();
   }
 }

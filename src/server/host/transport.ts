@@ -1,5 +1,5 @@
 // Carries a node's messages: small ones over UDP, large ones over TCP to the same address and port.
-import type { ClientAddress } from "../../node/ports.ts";
+import type { ProposedResult } from "../../protocol/requests.ts";
 import type { AddressBook } from "../../system/net/address_book.ts";
 import { isLoopback } from "../../system/net/addresses.ts";
 import { afterEmptyLine, type Connection } from "../../system/net/connection.ts";
@@ -9,9 +9,7 @@ import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from ".
 import type { Drops } from "./drops.ts";
 import { isNamed, osCode } from "../../system/platform/errors.ts";
 import type { MessageSecurity, Protection } from "../../system/security/message_security.ts";
-import { formatClient, parseClient } from "./client_address.ts";
 import { TcpCheck } from "./tcp_check.ts";
-import { TcpFallback } from "./tcp_fallback.ts";
 
 export interface TransportOptions {
   readonly socket: DatagramSocket;
@@ -19,16 +17,17 @@ export interface TransportOptions {
   readonly drops: Drops;
   /** `null` if the cluster has no secret. */
   readonly security: MessageSecurity | null;
-  readonly disconnected?: (client: ClientAddress) => void;
 }
 
-/** Counts of messages and bytes since the start of the process. */
-export interface Counts {
+/** The messages and bytes since the start of the process. */
+export interface Traffic {
   sent: number;
   sentBytes: number;
   /** Includes invalid messages. */
   received: number;
   receivedBytes: number;
+  /** Responses to writes, by outcome. */
+  readonly outcomes: Record<ProposedResult["outcome"], number>;
 }
 
 /** Where a message came from. */
@@ -36,37 +35,53 @@ export interface Origin {
   readonly from: Deno.NetAddr;
   /** The connection; `null` for a datagram. */
   readonly connection: Connection | null;
+  /** `null` for an unauthenticated message. */
+  readonly verifiedName: string | null;
   readonly protection: Protection;
 }
 
-/** Receives a message. `connection` is `null` for a datagram. The bytes are only valid during the call. */
-export type Receive = (bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null) => void;
+export interface TransportEvents {
+  /** `connection` is `null` for a datagram. The bytes are only valid during the call. */
+  readonly received: (bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null) => void;
+  /** A client has sent an oversized line. */
+  readonly tooLong: (connection: Connection) => void;
+  readonly closed: (connection: Connection) => void;
+}
 
-/** Each client name and secret on a connection has its own reply address. */
-const MAX_CLIENTS_PER_CONNECTION = 64;
+/** How long a peer's request for TCP, or a local overload, stays in effect. */
+const TCP_FALLBACK_MS = 3000;
+const TCP_REQUEST_INTERVAL_MS = 500;
 const OTHER_FAMILY = new Error(
   "one of them uses only IPv4 and the other only IPv6. To use both, start them with --listen ::. " +
     "A node on Windows can use only one of the two, so give its peers addresses of that kind",
 );
 
+/**
+ * A node asks a peer to send small messages over TCP too, by putting an empty line before a message. Merely receiving a
+ * message over TCP is no such request, or two nodes would keep each other on TCP forever.
+ */
 export class Transport {
-  readonly #connections = new Connections((line, connection) => this.#onLine(line, connection));
-  readonly #clients = new Map<ClientAddress, Connection>();
-  readonly #clientsOf = new Map<Connection, ClientAddress[]>();
-  readonly tcpFallback: TcpFallback = new TcpFallback();
+  readonly traffic: Traffic = {
+    ...{ sent: 0, sentBytes: 0, received: 0, receivedBytes: 0 },
+    outcomes: { chosen: 0, not_chosen: 0, unknown: 0 },
+  };
   readonly tcpCheck: TcpCheck = new TcpCheck((peer) => this.options.book.allAddressesOf(peer));
+  /** Called when there are too many connections. */
+  onFull: () => void = () => {};
+  /** When clients last came close to overflowing the UDP receive buffer, which would also drop the peers' votes. */
+  overloadedAtMs = -Infinity;
+  readonly #onLine = (line: Uint8Array, connection: Connection): void =>
+    this.events.received(line, connection.stream.address, connection);
+  readonly #connections = new Connections(this.#onLine);
+  /** By peer, the time of the last request for TCP in each direction. */
+  readonly #tcpRequests = { received: new Map<string, number>(), sent: new Map<string, number>() };
   #socket: DatagramSocket;
   #listener: ConnectionListener | null = null;
   /** Whether another program had the TCP port at the last attempt. */
   #isPortTaken = false;
   #isClosed = false;
-  /** Called when there are too many connections. */
-  onFull: () => void = () => {};
-  #receive: Receive = () => {};
-  #tooLong: (connection: Connection) => void = (connection) => connection.close();
 
-  /** Receives nothing until `run` is called. Adds to `counts`. */
-  constructor(readonly options: TransportOptions, readonly counts: Counts) {
+  constructor(readonly options: TransportOptions, private readonly events: TransportEvents) {
     this.#socket = options.socket;
     options.book.from = this.address.hostname;
   }
@@ -82,19 +97,13 @@ export class Transport {
   /** Starts the TCP listener. Returns a warning if the port is unavailable. */
   async listen(): Promise<string | null> {
     const socket = this.#socket;
-    const forget = (connection: Connection) => {
-      this.#connections.forget(connection);
-      for (const client of this.#clientsOf.get(connection) ?? []) {
-        if (this.#clients.get(client) !== connection) continue;
-        this.#clients.delete(client);
-        this.options.disconnected?.(client);
-      }
-      this.#clientsOf.delete(connection);
-    };
     const listener = await ConnectionListener.open(this.address, {
-      line: (line, connection) => this.#onLine(line, connection),
-      tooLong: (connection) => this.#tooLong(connection),
-      closed: forget,
+      line: this.#onLine,
+      tooLong: this.events.tooLong,
+      closed: (connection) => {
+        this.#connections.forget(connection);
+        this.events.closed(connection);
+      },
       onFull: () => this.onFull(),
       trustsLoopback: () => this.options.security?.isOpen ?? true,
     });
@@ -107,18 +116,12 @@ export class Transport {
     return null;
   }
 
-  /** Delivers incoming messages until `close`. `tooLong` is called for an oversized TCP line. */
-  async run(receive: Receive, tooLong: (connection: Connection) => void): Promise<void> {
-    this.#tooLong = tooLong;
-    this.#receive = (bytes, from, connection) => {
-      this.counts.received++;
-      this.counts.receivedBytes += bytes.length;
-      receive(bytes, from, connection);
-    };
+  /** Receives datagrams until `close`. */
+  async run(): Promise<void> {
     let socket: DatagramSocket;
     do {
       socket = this.#socket;
-      await receiveAll(socket, (bytes, from) => this.#receive(bytes, from, null));
+      await receiveAll(socket, (bytes, from) => this.events.received(bytes, from, null));
     } while (socket !== this.#socket);
     await this.#listener?.finished;
   }
@@ -149,7 +152,7 @@ export class Transport {
       connection.isVerified = true;
       connection.isPeer = true;
       this.#connections.adopt(peer, connection);
-      if (connection.followsEmptyLine) this.tcpFallback.onRequest(peer);
+      if (connection.followsEmptyLine) this.#tcpRequests.received.set(peer, performance.now());
       return;
     }
     const silentSinceMs = book.heard(peer, from);
@@ -164,25 +167,19 @@ export class Transport {
    * With `tcpOnly`, there is no fallback, because flow control has its own.
    */
   toPeer(peer: string, payload: Uint8Array, tcpOnly = false): void {
-    const { book, drops } = this.options;
-    const bytes = this.#encrypted(peer, payload);
+    const { book, security } = this.options;
+    const bytes = security === null ? payload : security.seal(peer, payload)!;
     const addresses = book.addressesOf(peer);
     const large: Deno.NetAddr[] = [];
-    const all = () => book.allAddressesOf(peer);
-    const requestsTcp = this.tcpFallback.shouldRequest(peer);
-    const sendOverTcp = (fallback: () => void) => {
-      const line = this.#lineOf(bytes);
-      // Replies usually come by datagram. Ask for some over TCP, or a connection that works would be closed as silent.
-      const isSilent = (this.#connections.to(peer)?.heardAtMs ?? Infinity) < performance.now() - IDLE_TIMEOUT_MS / 2;
-      const wantsTcp = requestsTcp || isSilent || !book.isHeard(peer);
-      this.#connections.send(peer, all, wantsTcp ? afterEmptyLine(line) : line, fallback);
-    };
-    const drop = () =>
-      drops.count(`too large for a datagram, and node ${peer} is down or its TCP port is blocked: run paxos doctor`);
+    const nowMs = performance.now();
+    const requestsTcp = nowMs - this.overloadedAtMs < TCP_FALLBACK_MS &&
+      nowMs - (this.#tcpRequests.sent.get(peer) ?? -Infinity) >= TCP_REQUEST_INTERVAL_MS;
+    if (requestsTcp) this.#tcpRequests.sent.set(peer, nowMs);
     // The OS may enforce a lower size limit than `maxDatagramBytes`.
     const tooLarge = () => {
+      const reason = `too large for a datagram, and node ${peer} is down or its TCP port is blocked: run paxos doctor`;
       this.#connections.clearReconnectDelay(peer);
-      sendOverTcp(drop);
+      this.#sendOverTcp(peer, bytes, requestsTcp, () => this.options.drops.count(reason));
     };
     // Allow reconnecting at once, so that a peer that has just restarted gets its store over TCP and not in datagrams.
     if (tcpOnly) this.#connections.clearReconnectDelay(peer);
@@ -190,54 +187,39 @@ export class Transport {
     // one of them.
     const avoidsUdp = tcpOnly && addresses.length === 1;
     for (const address of addresses) {
-      if (!avoidsUdp && bytes.length <= maxDatagramBytes(address)) this.#send(address, bytes, tooLarge);
+      if (!avoidsUdp && bytes.length <= maxDatagramBytes(address)) this.send(address, bytes, tooLarge);
       else large.push(address);
     }
-    const [first] = addresses;
-    if (large.length === 0 && first !== undefined && !requestsTcp && this.#isReachableByUdp(peer, first)) return;
-    if (first === undefined && all().length === 0) {
-      return drops.count("a message to a node whose address is not known", true);
+    const first = addresses[0];
+    const wantsTcp = nowMs - (this.#tcpRequests.received.get(peer) ?? -Infinity) < TCP_FALLBACK_MS;
+    const isSent = first !== undefined && large.length === 0;
+    if (isSent && !requestsTcp && !wantsTcp && (isLoopback(first.hostname) || book.isHeard(peer))) return;
+    if (first === undefined && book.allAddressesOf(peer).length === 0) {
+      return this.options.drops.count("a message to a node whose address is not known", true);
     }
-    this.#count(bytes);
-    sendOverTcp(() => {
+    this.traffic.sent++;
+    this.traffic.sentBytes += bytes.length;
+    this.#sendOverTcp(peer, bytes, requestsTcp, () => {
       if (first === undefined) book.onLookupFailure(peer, OTHER_FAMILY);
-      for (const address of tcpOnly ? [] : large) this.#send(address, bytes, tooLarge);
+      for (const address of tcpOnly ? [] : large) this.send(address, bytes, tooLarge);
     });
   }
 
-  /** Returns the reply address for `toClient` and registers the client's connection, if any. */
-  clientAt(verifiedName: string | null, { from, connection, protection }: Origin): ClientAddress {
-    const client = formatClient(verifiedName, protection, from, connection !== null);
-    if (connection === null) return client;
-    connection.isVerified = true;
-    if (this.#clients.get(client) !== connection) {
-      this.#clients.set(client, connection);
-      this.#clientsOf.set(connection, [...this.#clientsOf.get(connection) ?? [], client]);
-      if (this.#clientsOf.get(connection)!.length > MAX_CLIENTS_PER_CONNECTION) connection.close();
-    }
-    return client;
+  #sendOverTcp(peer: string, bytes: Uint8Array, requestsTcp: boolean, fallback: () => void): void {
+    const { book, security } = this.options;
+    const line = security?.toLine(bytes) ?? bytes;
+    // Replies usually come by datagram. Ask for some over TCP, or a connection that works would be closed as silent.
+    const isSilent = (this.#connections.to(peer)?.heardAtMs ?? Infinity) < performance.now() - IDLE_TIMEOUT_MS / 2;
+    const request = requestsTcp || isSilent || !book.isHeard(peer);
+    this.#connections.send(peer, () => book.allAddressesOf(peer), request ? afterEmptyLine(line) : line, fallback);
   }
 
-  /** Sends to a client, best effort. `tooLarge` is called if the OS rejects the datagram's size. */
-  toClient(client: ClientAddress, payload: Uint8Array, tooLarge?: () => void): void {
-    const { name, protection, address, isConnected } = parseClient(client);
-    const { security } = this.options;
-    const bytes = security === null ? payload : security.seal(name, payload, protection);
-    // The client's secret was retired after the request arrived.
-    if (bytes === null) return;
-    if (!isConnected) return this.#send(address, bytes, tooLarge);
-    this.#count(bytes);
-    this.#clients.get(client)?.send(this.#lineOf(bytes));
-  }
-
-  /** Sends a datagram to an explicit address, bypassing the address book. */
-  toAddress(address: Deno.NetAddr, receiver: string, payload: Uint8Array): void {
-    this.#send(address, this.#encrypted(receiver, payload));
-  }
-
-  #encrypted(peer: string, payload: Uint8Array): Uint8Array {
-    const { security } = this.options;
-    return security === null ? payload : security.seal(peer, payload)!;
+  /** Sends bytes as they are, best effort. `tooLarge` is called if the OS rejects the size of a datagram. */
+  send(to: Deno.NetAddr | Connection, bytes: Uint8Array, tooLarge?: () => void): void {
+    this.traffic.sent++;
+    this.traffic.sentBytes += bytes.length;
+    if ("hostname" in to) this.#socket.send(bytes, to).catch((error) => this.#sendFailed(error, tooLarge));
+    else to.send(this.options.security?.toLine(bytes) ?? bytes);
   }
 
   close(): void {
@@ -246,29 +228,6 @@ export class Transport {
     this.#connections.close();
     this.tcpCheck.close();
     this.#socket.close();
-  }
-
-  #isReachableByUdp(peer: string, { hostname }: Deno.NetAddr): boolean {
-    return !this.tcpFallback.isRequestedBy(peer) && (isLoopback(hostname) || this.options.book.isHeard(peer));
-  }
-
-  #onLine(line: Uint8Array, connection: Connection): void {
-    this.#receive(line, connection.stream.address, connection);
-  }
-
-  #lineOf(bytes: Uint8Array): Uint8Array {
-    return this.options.security?.toLine(bytes) ?? bytes;
-  }
-
-  #send(address: Deno.NetAddr, bytes: Uint8Array, tooLarge?: () => void): void {
-    this.#count(bytes);
-    // Do not wait. A datagram that cannot be sent is treated as lost.
-    this.#socket.send(bytes, address).catch((error) => this.#sendFailed(error, tooLarge));
-  }
-
-  #count(bytes: Uint8Array): void {
-    this.counts.sent++;
-    this.counts.sentBytes += bytes.length;
   }
 
   #sendFailed(error: unknown, tooLarge?: () => void): void {

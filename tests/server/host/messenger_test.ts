@@ -215,8 +215,8 @@ Deno.test("malformed and self-addressed datagrams are counted and dropped, and a
 Deno.test("responses to one client share a datagram and are flushed on close", () => {
   const fixture = new Fixture();
   const opened = { result: "opened", session: [0, "s"], node: "A" } as const;
-  for (const requestId of ["1", "2"]) fixture.messenger.respond("127.0.0.1:99", { ...opened, requestId });
-  fixture.messenger.respond("[::1]:98", { ...opened, requestId: "3" });
+  for (const requestId of ["1", "2"]) fixture.messenger.clients.respond("127.0.0.1:99", { ...opened, requestId });
+  fixture.messenger.clients.respond("[::1]:98", { ...opened, requestId: "3" });
   fixture.messenger.close();
   assertEquals(fixture.socket.sent.map(([text, port]) => [port, JSON.parse(text).responses.length]), [[99, 2], [
     98,
@@ -258,9 +258,9 @@ Deno.test("65 or more queued responses are flushed before a save, and fewer wait
   for (const [count, datagrams] of [[64, 0], [65, 1]] as const) {
     const { messenger, socket } = new Fixture();
     for (let i = 0; i < count; i++) {
-      messenger.respond("127.0.0.1:99", { result: "refused", reason: "", requestId: `${i}`, node: "A" });
+      messenger.clients.respond("127.0.0.1:99", { result: "refused", reason: "", requestId: `${i}`, node: "A" });
     }
-    messenger.beforeSave();
+    messenger.clients.beforeSave();
     assertEquals(socket.sent.length, datagrams);
   }
 });
