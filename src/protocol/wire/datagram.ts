@@ -142,8 +142,8 @@ const ENTRY_FIELD = ',"value":\t';
 let last: { readonly entry: Entry; readonly json: string } | null = null;
 
 /**
- * Returns an entry as JSON on one line. Only its proposer encodes it: that text goes into the accept for every peer, and
- * into the state file of every node.
+ * Returns an entry as JSON on one line. Only its proposer encodes it: that text goes into the accept for every peer,
+ * and into the state file of every node.
  */
 export function entryJson(entry: Entry): string {
   if (last?.entry !== entry) last = { entry, json: JSON.stringify(entry) };
@@ -167,7 +167,8 @@ export function parseMessage(text: string, isWrapped = false): unknown {
   const end = isWrapped ? "}}" : "}";
   if (start === 0 || !text.endsWith(ENTRY_FIELD, start) || !text.endsWith(end)) return tryParse(text);
   try {
-    // The entry is parsed by itself, so the text that is kept cannot mean anything else. Users choose none of the names.
+    // The entry is parsed by itself, so the text that is kept cannot mean anything else. Users choose none of the
+    // names.
     const json = text.slice(start, -end.length);
     const entry = JSON.parse(json);
     const parsed = JSON.parse(`${text.slice(0, start)}0${end}`);

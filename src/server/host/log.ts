@@ -2,6 +2,7 @@ import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Announcement } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse, TransferReport } from "../../protocol/requests.ts";
+import type { ChainState } from "../../store/chain_state.ts";
 
 /** An event in a node's log. */
 export type NodeEvent =
@@ -41,4 +42,37 @@ export interface NodeLog {
   received(from: string, message: Message): void;
   /** Called for each event. */
   event(event: NodeEvent): void;
+}
+
+const MAX_SHOWN_BYTES = 600_000;
+
+/** A saved state lacks the keys and leases. This adds those of a small store. Call it before the node's next step. */
+export function shownState(chain: ChainState, state: NodeState): NodeState {
+  const { bytes, leases } = chain.store;
+  return bytes + leases.bytes > MAX_SHOWN_BYTES ? state : { ...state, snapshot: chain.save() };
+}
+
+/**
+ * The event for a save. Its keys are collected on demand, which must be before the node's next step.
+ *
+ * `state` is an own property, so that copies of the event have it. All events share its getter: V8 keeps a new one,
+ * with all that it refers to, until the next major garbage collection.
+ */
+export class SavedEvent {
+  static readonly #STATE: PropertyDescriptor = {
+    enumerable: true,
+    get(this: SavedEvent): NodeState {
+      return shownState(this.#chain, this.#saved);
+    },
+  };
+  readonly kind = "saved";
+  declare readonly state: NodeState;
+  readonly #chain: ChainState;
+  readonly #saved: NodeState;
+
+  constructor(chain: ChainState, saved: NodeState, readonly saveMs: number) {
+    this.#chain = chain;
+    this.#saved = saved;
+    Object.defineProperty(this, "state", SavedEvent.#STATE);
+  }
 }

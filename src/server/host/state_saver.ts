@@ -7,18 +7,16 @@ import type { StateStore } from "../../system/storage/state_store.ts";
 import { asError } from "../../system/platform/errors.ts";
 
 /** Saves the state of a node in its state file and its segments. */
-export class StateSaver implements Store {
+export class StateSaver {
   readonly changeLog: ChangeLog;
   readonly segments: SegmentStore;
   /** Runs what follows a background write, which may be a step of the node. */
   resume: (run: () => void) => void = (run) => run();
   /** Called if a background write fails while no save waits for it. */
   failed: (error: Error) => void = () => {};
-  /**
-   * Called when a segment on a nearly full disk was written, or is about to be deleted, and when the reserve was
-   * released.
-   */
+  /** Called between steps, after the free space on a nearly full disk has changed. */
   spaceChanged: () => void = () => {};
+  #isSpaceChangeQueued = false;
 
   /** Takes over the store, which `close` closes. */
   constructor(
@@ -41,13 +39,13 @@ export class StateSaver implements Store {
       read: (...given) => segments.read(...given),
       remove: (...given) => {
         segments.remove(...given);
-        if (store.savesSpace) this.spaceChanged();
+        if (store.savesSpace) this.#queueSpaceChange();
       },
       list: (directory) => segments.list(directory),
       keepOnly: (...given) => segments.keepOnly(...given),
       write: (directory, name, segment, done) =>
         segments.write(directory, name, segment, (error) => {
-          if (store.savesSpace && error === null) this.spaceChanged();
+          if (store.savesSpace && error === null) this.#queueSpaceChange();
           this.resume(() => done(error));
         }),
     }, (error) => this.failed(error));
@@ -70,8 +68,18 @@ export class StateSaver implements Store {
           "free disk space now, because the node stops if the disk fills again",
       );
       this.store.savesSpace = true;
-      this.spaceChanged();
+      this.#queueSpaceChange();
     };
+  }
+
+  /** A save may be in progress and may delete many segments, so this reports one change after it has returned. */
+  #queueSpaceChange(): void {
+    if (this.#isSpaceChangeQueued) return;
+    this.#isSpaceChangeQueued = true;
+    queueMicrotask(() => {
+      this.#isSpaceChangeQueued = false;
+      this.spaceChanged();
+    });
   }
 
   /**
@@ -91,15 +99,11 @@ export class StateSaver implements Store {
     this.segments.verify();
   }
 
-  save(state: NodeState, done: (error: Error | null) => void): void {
-    this.changeLog.save(state, done);
-  }
-
   /** Saves the node's present state. Call it while no effect loop runs. */
   saveAtStartup(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.failed = reject;
-      this.save(this.node.save(), (error) => error === null ? resolve() : reject(error));
+      this.changeLog.save(this.node.save(), (error) => error === null ? resolve() : reject(error));
     });
   }
 
@@ -109,7 +113,7 @@ export class StateSaver implements Store {
    */
   saveAtShutdown(): void {
     if (!this.changeLog.isReady) return;
-    this.save(this.node.save(), (error) => {
+    this.changeLog.save(this.node.save(), (error) => {
       this.changeLog.stop();
       if (error !== null) throw error;
     });

@@ -1,4 +1,4 @@
-import { ReadPacer, TURN_BYTES } from "../../system/net/read_pacer.ts";
+import { ReadPacer, TURN_BYTES } from "../../system/net/connection_listener.ts";
 import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { MAX_WAIT_MS, type Release } from "./pool.ts";
 import type { HttpRequest } from "./requests.ts";

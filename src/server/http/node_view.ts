@@ -6,7 +6,7 @@ import type { ValueResult } from "../../protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
 import { knownMemory } from "../host/host_gauge.ts";
 import { connectionMemoryOf } from "../../node/status/capacity.ts";
-import { shownState } from "../host/shown_state.ts";
+import { shownState } from "../host/log.ts";
 import type { ReplicatedValue as Node } from "../../node/replicated_value.ts";
 import { defaultKeyValue } from "../../node/execution/replies.ts";
 import type { RecentRefusals } from "../../node/status/recent_refusals.ts";

@@ -7,6 +7,8 @@ import { isMigration } from "../../machine/run/maintenance_updates.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 import { MAX_READS } from "../../node/execution/read_barrier.ts";
 
+export type Direction = "sent" | "received";
+
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
 
@@ -32,9 +34,9 @@ export class IdleFilter {
   #reportsLeases = false;
   /**
    * For each recent instance, whether its messages are hidden. They are, until one shows that the instance is not just
-   * a lease renewal.
+   * a lease renewal. The index is the instance modulo `MAX_ROUNDS`.
    */
-  readonly #rounds = new Map<number, boolean>();
+  #rounds: { readonly instanceNumber: number; isHidden: boolean }[] = [];
   /** The instance of the last snapshot that arrived, if it was hidden. */
   #hiddenSnapshot: number | null = null;
   /** The peers that have been silent since this node asked them for a snapshot. */
@@ -53,10 +55,17 @@ export class IdleFilter {
   /** The IDs of the latest reads by which the HTTP service and live queries test for a quorum. */
   readonly #probeIds = new Map<string, true>();
   /** By client, the request that it is waiting for, and where it was last redirected to. */
-  readonly #waiting = new Map<string, { readonly request: string; master?: string }>();
+  readonly #waiting = new Map<
+    string,
+    Readonly<{ operation: string; subject: unknown; sequence: number }> & { master?: string }
+  >();
 
-  hidesSent(to: string, message: Message): boolean {
-    if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(to, message);
+  hides(direction: Direction, peer: string, message: Message): boolean {
+    if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(peer, message);
+    return direction === "sent" ? this.#hidesSent(peer, message) : this.#hidesReceived(peer, message);
+  }
+
+  #hidesSent(to: string, message: PeerMessage): boolean {
     // The report of a decision may wait for a save, and come later than a message from the next instance.
     if ("instanceNumber" in message) this.#instanceNumber = Math.max(message.instanceNumber ?? 0, this.#instanceNumber);
     if (isRoutineMessage(message)) return true;
@@ -81,8 +90,7 @@ export class IdleFilter {
     return this.#hidesRenewal(message) && (!isNews || this.#isHidden(message.instanceNumber - 1));
   }
 
-  hidesReceived(from: string, message: Message): boolean {
-    if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(from, message);
+  #hidesReceived(from: string, message: PeerMessage): boolean {
     this.#silent.delete(from);
     if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
     if (isRoutineMessage(message)) return true;
@@ -107,8 +115,7 @@ export class IdleFilter {
    * Returns the hidden sync that a snapshot answers, if any. Only the answer tells a request to catch up from a
    * heartbeat. `direction` is that of the sync.
    */
-  takeCause(direction: "sent" | "received", peer: string, message: Message): SyncMessage | null {
-    if (!("type" in message) || message.type !== "snapshot") return null;
+  takeCause(direction: Direction, peer: string, message: SnapshotMessage): SyncMessage | null {
     const sync = this.#syncs[direction].get(peer);
     this.#syncs[direction].delete(peer);
     return sync !== undefined && sync.instanceNumber < message.instanceNumber ? sync : null;
@@ -139,7 +146,7 @@ export class IdleFilter {
         this.#isRenewed = event.change === "renewed";
         this.#master = event.change === "granted" || this.#isRenewed ? event.holder : null;
         // A renewal that is decided after the lease has ended grants a new one.
-        if (this.#master === null) this.#rounds.clear();
+        if (this.#master === null) this.#rounds = [];
         return this.#isRenewed ? null : event;
       case "dropped": {
         const counts = new Map([...event.counts].filter(([reason]) => !event.routine?.has(reason)));
@@ -159,7 +166,7 @@ export class IdleFilter {
     if (isProbe || ("operation" in call && isLiveCheck(call))) {
       setBounded(this.#probeIds, call.requestId, true, MAX_READS);
     }
-    if (this.#probeIds.has(call.requestId)) return true;
+    if (this.#probeIds.size > 0 && this.#probeIds.has(call.requestId)) return true;
     if ("operation" in call && call.operation === "get") return call.after !== undefined;
     if ("operation" in call && call.operation === "explain") return call.instanceNumber === PING.instanceNumber;
     if ("operation" in call) return ["status", "watch", "changes"].includes(call.operation);
@@ -176,10 +183,12 @@ export class IdleFilter {
   #isRetry(client: string, call: ClientRequest | ClientResponse): boolean {
     const waiting = this.#waiting.get(client);
     if ("operation" in call) {
-      const subject = "update" in call ? JSON.stringify(call.update.session) : "key" in call && call.key;
-      const request = `${call.operation} ${subject}`;
-      if (waiting?.request !== request) setBounded(this.#waiting, client, { request });
-      return waiting?.request === request;
+      const { operation } = call;
+      const subject = "update" in call ? call.update.session[1] : "key" in call ? call.key : undefined;
+      const sequence = "update" in call ? call.update.session[2] : 0;
+      if (waiting?.sequence === sequence && waiting.subject === subject && waiting.operation === operation) return true;
+      setBounded(this.#waiting, client, { operation, subject, sequence });
+      return false;
     }
     if (call.result !== "redirected") this.#waiting.delete(client);
     else if (waiting?.master === call.master) return true;
@@ -214,14 +223,17 @@ export class IdleFilter {
 
   /** Records what a message or a decision shows of an instance, and returns whether its round is still hidden. */
   #note(instanceNumber: number, isRenewal: boolean): boolean {
-    const isHidden = isRenewal && this.#rounds.get(instanceNumber) !== false;
-    this.#rounds.set(instanceNumber, isHidden);
-    if (this.#rounds.size > MAX_ROUNDS) this.#rounds.delete(Math.min(...this.#rounds.keys()));
-    return isHidden;
+    const round = this.#rounds[instanceNumber % MAX_ROUNDS];
+    if (round?.instanceNumber === instanceNumber) return round.isHidden &&= isRenewal;
+    if (round === undefined || round.instanceNumber < instanceNumber) {
+      this.#rounds[instanceNumber % MAX_ROUNDS] = { instanceNumber, isHidden: isRenewal };
+    }
+    return isRenewal;
   }
 
   #isHidden(instanceNumber: number): boolean {
-    return this.#rounds.get(instanceNumber) === true;
+    const round = this.#rounds[instanceNumber % MAX_ROUNDS];
+    return round?.instanceNumber === instanceNumber && round.isHidden;
   }
 
   /** Whether nothing but hidden renewals lies between two positions in the chain. */

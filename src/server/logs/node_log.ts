@@ -14,11 +14,10 @@ import { describeApplied, describeKey } from "../../store/entry_text.ts";
 import { MAX_LOGGED_LENGTH } from "../../store/limits.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../system/platform/timers.ts";
-import { LogBudget } from "./log_budget.ts";
-import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
+import { LogBudget, TransferFilter } from "./log_budget.ts";
+import { type Direction, HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { describeTransfer } from "../../node/status/capacity.ts";
-import { TransferFilter } from "./transfer_filter.ts";
 import { withoutValues } from "../host/without_values.ts";
 
 export interface LogStyle {
@@ -57,7 +56,8 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   const idle = format === "text" && !verbose ? new IdleFilter() : null;
   const messageText = verbose ? fullText : summaryOf;
   const transfers = new TransferFilter(() => timers.now());
-  const start = new StartFilter(() => timers.now());
+  /** `null` unless the node is new, and no client has used the cluster yet. */
+  let start: StartFilter | null = null;
   /** The master that the log has named, until its lease ends. */
   let master: string | null = null;
   /** A node that has learned the lease from a snapshot reports only its renewals, so the first one names the master. */
@@ -67,33 +67,36 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
     else if (holder === master) master = null;
     return isNews;
   };
-  const writeMessage = (direction: "sent" | "received", peer: string, message: Message) =>
-    start.pass(message, () => {
-      if (!messages.allows()) return;
-      const [key, arrow] = direction === "sent" ? ["to", "->"] : ["from", "<-"];
-      const fields = () => ({ [key]: peer, message: loggedMessage(message) });
-      write(direction, fields, () => `${arrow} ${peer} ${messageText(message)}`, messages);
-    });
+  const writeMessage = (direction: Direction, peer: string, message: Message): void => {
+    if (!messages.allows()) return;
+    const [key, arrow] = direction === "sent" ? ["to", "->"] : ["from", "<-"];
+    const fields = () => ({ [key]: peer, message: loggedMessage(message) });
+    write(direction, fields, () => `${arrow} ${peer} ${messageText(message)}`, messages);
+  };
+  const logMessage = (direction: Direction) => (peer: string, message: Message): void => {
+    start?.observe(direction, peer, message);
+    if (idle?.hides(direction, peer, message)) return;
+    if (idle !== null && "type" in message && message.type === "snapshot") {
+      const opposite = direction === "sent" ? "received" : "sent";
+      const cause = idle.takeCause(opposite, peer, message);
+      if (cause !== null) show(opposite, peer, cause);
+    }
+    show(direction, peer, message);
+  };
+  const show = (direction: Direction, peer: string, message: Message): void => {
+    if (start === null) return writeMessage(direction, peer, message);
+    start.pass(message, () => writeMessage(direction, peer, message));
+    if (start.isOver) start = null;
+  };
   return {
     showsMessages: !quiet && !hidesValues,
-    sent(to, message) {
-      start.sent(message);
-      if (idle?.hidesSent(to, message)) return;
-      const cause = idle?.takeCause("received", to, message);
-      if (cause) writeMessage("received", to, cause);
-      writeMessage("sent", to, message);
-    },
-    received(from, message) {
-      start.received(from, message);
-      if (idle?.hidesReceived(from, message)) return;
-      const cause = idle?.takeCause("sent", from, message);
-      if (cause) writeMessage("sent", from, cause);
-      writeMessage("received", from, message);
-    },
+    sent: logMessage("sent"),
+    received: logMessage("received"),
     event(original) {
+      if (original.kind === "saved") return;
       const isProgress = transfers.shows(original);
       if (original.kind === "receiving" && !isProgress) return;
-      if (original.kind === "chosen") start.chosen(original.entry);
+      if (original.kind === "chosen") start?.chosen(original.entry);
       const event = idle === null ? original : idle.filter(original);
       if (original.kind === "lease" && revealsMaster(original)) {
         return write("lease", () => eventFields(original), () => leaseText({ ...original, change: "granted" }));
@@ -113,7 +116,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
       }
       print(HIDDEN_NOTICE);
       if (event.instanceNumber > 0) return;
-      start.begin();
+      start = new StartFilter(() => timers.now());
       print(START_NOTICE);
     },
   };

@@ -1,4 +1,5 @@
 import type { Message } from "../host/log.ts";
+import type { Direction } from "./idle_filter.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Member } from "../../store/members.ts";
 
@@ -12,8 +13,10 @@ const MAX_HELD = 16;
 
 /** Hides the messages with which a new node finds its cluster, so that the first proposal stands out. */
 export class StartFilter {
-  /** Until when messages are hidden; `null` if the node is not new, or clients have begun to use the cluster. */
-  #untilMs: number | null = null;
+  /** Whether clients have begun to use the cluster. The filter must then be discarded. */
+  isOver = false;
+  /** Until when messages are hidden. */
+  #untilMs: number;
   /** This node's storage ID, while it asks for admission. Meanwhile, a client does not end the hiding. */
   #applicant: string | null = null;
   /** The latest instance whose round serves a client. It is shown even while other messages are hidden. */
@@ -25,21 +28,26 @@ export class StartFilter {
    */
   #held: { readonly instanceNumber: number; readonly print: () => void }[] = [];
 
-  constructor(private readonly now: () => number) {}
-
-  /** Call this when a node starts without state. */
-  begin(): void {
-    this.#untilMs = this.now() + SETTLE_MS;
+  constructor(private readonly now: () => number) {
+    this.#untilMs = now() + SETTLE_MS;
   }
 
   /**
-   * Keeps hiding while this node asks to join. `ClusterLog` says why it waits, and repeated messages would push that
-   * off the screen.
+   * Call this for every message, even a hidden one. A new peer's first message restarts the hiding, for its admission.
+   * So does this node's request to join: `ClusterLog` says why it waits, and repeated messages would push that off the
+   * screen.
    */
-  sent(message: Message): void {
-    if (this.#untilMs === null || !("type" in message) || message.type !== "join" || message.for) return;
-    this.#applicant = message.memory;
-    this.begin();
+  observe(direction: Direction, peer: string, message: Message): void {
+    if (!("type" in message)) return;
+    if (direction === "sent") {
+      if (message.type !== "join" || message.for) return;
+      this.#applicant = message.memory;
+    } else {
+      if (message.type === "snapshot") this.#noteAdmitted(message.snapshot.members.members);
+      if (this.#peers.has(peer)) return;
+      this.#peers.add(peer);
+    }
+    this.#untilMs = this.now() + SETTLE_MS;
   }
 
   /** Call this for every decision. */
@@ -51,27 +59,14 @@ export class StartFilter {
     if (members.some(({ memory }) => memory === this.#applicant)) this.#applicant = null;
   }
 
-  /**
-   * Call this for every message that arrives, even a hidden one. A new peer's first message restarts the hiding, for
-   * its admission.
-   */
-  received(from: string, message: Message): void {
-    if (this.#untilMs === null || !("type" in message)) return;
-    if (message.type === "snapshot") this.#noteAdmitted(message.snapshot.members.members);
-    if (this.#peers.has(from)) return;
-    this.#peers.add(from);
-    this.begin();
-  }
-
   /** Calls `print` now, later or never. */
   pass(message: Message, print: () => void): void {
-    if (this.#untilMs === null) return print();
     const isForClient = servesClient(message);
-    if (isForClient && (this.#applicant === null || this.now() >= this.#untilMs)) this.#untilMs = null;
+    if (isForClient && (this.#applicant === null || this.now() >= this.#untilMs)) this.isOver = true;
     if (!("type" in message)) return print();
     if (isForClient && message.type === "accept") this.#shownInstance = message.instanceNumber;
     const isShown = isForClient || ("proposalId" in message && message.instanceNumber === this.#shownInstance);
-    if (isShown || this.#untilMs === null || this.now() >= this.#untilMs) {
+    if (isShown || this.now() >= this.#untilMs) {
       for (const held of this.#held.splice(0)) {
         if ("proposalId" in message && held.instanceNumber === message.instanceNumber) held.print();
       }

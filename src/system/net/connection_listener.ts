@@ -4,7 +4,6 @@ import { IDLE_TIMEOUT_MS } from "./connections.ts";
 import { isNamed, isOutOfDescriptors, osReason } from "../platform/errors.ts";
 import type { ByteStream, TcpListener } from "../platform/runtime.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
-import { ReadPacer } from "./read_pacer.ts";
 import { nextTurn, sleep } from "../platform/steady_timers.ts";
 
 /** Maximum number of connections that have not sent a valid message yet. Beyond it, the oldest is evicted. */
@@ -151,5 +150,41 @@ export class ConnectionListener {
     connection.isVerified = trustsLoopback() && isLoopback(connection.stream.address.hostname);
     this.#all.add(connection);
     this.#unverified.push(connection);
+  }
+}
+
+/** How many bytes from clients a node processes per turn of the event loop. */
+export const TURN_BYTES = 128 * 1024;
+
+/** Lets client connections take turns, so that timers and peers are served however much clients send. */
+export class ReadPacer {
+  #bytes = 0;
+  readonly #waiting: { readonly bytes: number; readonly resolve: () => void }[] = [];
+
+  /** `later` begins the next turn. */
+  constructor(private readonly later: (next: () => void) => void = nextTurn) {}
+
+  get isBusy(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** Returns a promise if these bytes must wait for a later turn. */
+  admit(bytes: number): Promise<void> | null {
+    if (this.#bytes < TURN_BYTES) {
+      this.#bytes += bytes;
+      return null;
+    }
+    if (this.#waiting.length === 0) this.later(() => this.#nextTurn());
+    return new Promise((resolve) => this.#waiting.push({ bytes, resolve }));
+  }
+
+  #nextTurn(): void {
+    this.#bytes = 0;
+    while (this.#waiting.length > 0 && this.#bytes < TURN_BYTES) {
+      const { bytes, resolve } = this.#waiting.shift()!;
+      this.#bytes += bytes;
+      resolve();
+    }
+    if (this.#waiting.length > 0) this.later(() => this.#nextTurn());
   }
 }

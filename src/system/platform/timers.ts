@@ -14,6 +14,7 @@ export const SYSTEM_TIMERS: SystemTimers = {
 };
 
 interface Timer {
+  readonly name: string;
   readonly dueMs: number;
   /** `null` if the timer is not set. */
   fire: (() => void) | null;
@@ -27,7 +28,9 @@ interface Timer {
  */
 export class Timers {
   readonly #timers = new Map<string, Timer>();
-  #systemTimer: { readonly id: unknown; readonly dueMs: number } | null = null;
+  #systemTimer: unknown;
+  /** When the system timer fires; `Infinity` if it is not set. */
+  #wakeMs = Infinity;
 
   constructor(readonly system: SystemTimers = SYSTEM_TIMERS) {}
 
@@ -35,8 +38,8 @@ export class Timers {
   set(name: string, delayMs: number, fire: () => void): void {
     // A subclass may pass anything, and NaN would spoil the order of all timers.
     const dueMs = this.system.now() + (Number(delayMs) || 0);
-    this.#timers.set(name, { dueMs, fire });
-    this.#schedule(dueMs);
+    this.#timers.set(name, { name, dueMs, fire });
+    if (dueMs < this.#wakeMs) this.#schedule(dueMs);
   }
 
   cancel(name: string): void {
@@ -46,29 +49,33 @@ export class Timers {
 
   clear(): void {
     this.#timers.clear();
-    if (this.#systemTimer !== null) this.system.clear(this.#systemTimer.id);
-    this.#systemTimer = null;
+    if (this.#wakeMs < Infinity) this.system.clear(this.#systemTimer);
+    this.#wakeMs = Infinity;
   }
 
   #schedule(dueMs: number): void {
-    if (this.#systemTimer !== null) {
-      if (this.#systemTimer.dueMs <= dueMs) return;
-      this.system.clear(this.#systemTimer.id);
-    }
-    const delayMs = Math.max(Math.ceil(dueMs - this.system.now()), 0);
-    this.#systemTimer = { id: this.system.set(() => this.#fireDue(), delayMs), dueMs };
+    if (this.#wakeMs < Infinity) this.system.clear(this.#systemTimer);
+    this.#wakeMs = dueMs;
+    this.#systemTimer = this.system.set(this.#fireDue, Math.max(Math.ceil(dueMs - this.system.now()), 0));
   }
 
-  #fireDue(): void {
-    this.#systemTimer = null;
+  readonly #fireDue = (): void => {
     const nowMs = this.system.now();
-    for (const [name, timer] of [...this.#timers].sort((a, b) => a[1].dueMs - b[1].dueMs)) {
-      const { dueMs, fire } = timer;
+    const due: Timer[] = [];
+    let nextMs = Infinity;
+    for (const timer of this.#timers.values()) {
+      if (timer.fire === null) continue;
+      if (timer.dueMs <= nowMs) due.push(timer);
+      else nextMs = Math.min(nextMs, timer.dueMs);
+    }
+    this.#wakeMs = Infinity;
+    if (nextMs < Infinity) this.#schedule(nextMs);
+    for (const timer of due.sort((a, b) => a.dueMs - b.dueMs)) {
+      const { name, fire } = timer;
       // An earlier timer may have reset or cancelled this one.
       if (fire === null || this.#timers.get(name) !== timer) continue;
-      if (dueMs > nowMs) return this.#schedule(dueMs);
       timer.fire = null;
       fire();
     }
-  }
+  };
 }

@@ -46,13 +46,14 @@ export function withField(fields: string, key: string, patch: string): string {
 }
 
 /**
- * The patch is short if items are only replaced, removed or appended, as in the session table and the tail of the change
- * log. After an insertion elsewhere, it repeats the rest of the array.
+ * The patch is short if items are only replaced, removed or appended, as in the session table and the tail of the
+ * change log. After an insertion elsewhere, it repeats the rest of the array.
  */
 function diffArrays(before: readonly unknown[], after: readonly unknown[]): string | null {
   let changes = "";
   for (let from = 0, to = 0;;) {
-    // `===` reads each shared item to rule out NaN, which is a cache miss per row. `Object.is` compares only references.
+    // `===` reads each shared item to rule out NaN, which is a cache miss per row. `Object.is` compares only
+    // references.
     while (from < before.length && Object.is(before[from], after[to])) from++, to++;
     if (from === before.length && to === after.length) return changes === "" ? null : `{${changes}}`;
     const firstFrom = from, firstTo = to;

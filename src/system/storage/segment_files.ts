@@ -21,7 +21,7 @@ import {
   writeAtomically,
   writeInBackground,
 } from "./atomic_file.ts";
-import { Scratch } from "./scratch.ts";
+import { Scratch } from "../platform/bytes.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "./segment_format.ts";
 import { damageError, REAL_HOST } from "./state_store.ts";
 import { isDiskFull, releaseReserve, sizeOf } from "./disk_space.ts";

@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
 import type { Segment } from "../../node/log/segment.ts";
-import { Scratch } from "./scratch.ts";
+import { Scratch } from "../platform/bytes.ts";
 
 const HEADER = /^\{"bytes":(\d{1,9}),"checksum":"([0-9a-f]{8})"\}\n/;
 const MAX_HEADER_BYTES = 48;

@@ -6,9 +6,8 @@
 import * as zlib from "node:zlib";
 import { checkInvariants, encodeState, type NodeState, type Owner } from "../../node/node_state.ts";
 import { entryJson } from "../../protocol/wire/datagram.ts";
-import { encodeText } from "../platform/bytes.ts";
+import { encodeText, Scratch } from "../platform/bytes.ts";
 import { diff, withField } from "./json_patch.ts";
-import { Scratch } from "./scratch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 
 const SMALLEST_LOG_SLOT_BYTES = 32_768;

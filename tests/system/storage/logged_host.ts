@@ -66,7 +66,7 @@ export class LoggedHost {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.allowed = [...this.allowed, text];
     this.saver.failed = (error) => this.#failure = error;
-    this.saver.save(this.save(), (error) => {
+    this.saver.changeLog.save(this.save(), (error) => {
       if (error !== null) return reject(error);
       this.allowed = [text];
       resolve();

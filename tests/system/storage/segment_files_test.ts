@@ -5,7 +5,7 @@ import { decodeState, type NodeState } from "../../../src/node/node_state.ts";
 import { Stage } from "../../../src/node/replication/transfer/stage.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
 import { segmentDirectory, SegmentStore } from "../../../src/system/storage/segment_files.ts";
-import { Scratch } from "../../../src/system/storage/scratch.ts";
+import { Scratch } from "../../../src/system/platform/bytes.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "../../../src/system/storage/segment_format.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
@@ -154,7 +154,7 @@ Deno.test("segments are dropped even if every save has to wait for one", async (
     const next = (count: number) => {
       if (count === 0) return resolve();
       for (let more = 0; more < 4; more++) host.change();
-      host.saver.save(host.save(), () => next(count - 1));
+      host.saver.changeLog.save(host.save(), () => next(count - 1));
     };
     next(40);
   });
