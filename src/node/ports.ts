@@ -1,5 +1,5 @@
 // The interface between a node and its host: inputs, effects and the clock.
-import type { CallGuard } from "../machine/run/call_guard.ts";
+import type { RuntimeOptions } from "../machine/run/runtime_node.ts";
 import type { Entry } from "../store/entry.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { NodeState } from "./node_state.ts";
@@ -58,7 +58,7 @@ export const DEFAULT_SETTINGS: Settings = {
 };
 
 /** The options of a node. */
-export interface NodeOptions {
+export interface NodeOptions extends RuntimeOptions {
   /** The node's name. */
   readonly name: string;
   /** The initial members of the cluster, with their addresses. */
@@ -90,12 +90,6 @@ export interface NodeOptions {
   /** The version of the program, for the peers. */
   readonly program?: string;
   /**
-   * The JavaScript runtime, which decides how the source text of a function is printed.
-   *
-   * @internal
-   */
-  readonly runtime?: string;
-  /**
    * Enables rollback detection: after `restore`, the node does not vote until its peers confirm that its state is
    * current.
    */
@@ -110,18 +104,6 @@ export interface NodeOptions {
    * @internal
    */
   readonly logsChanges?: boolean;
-  /**
-   * Whether callers get the message of a bug in the state machine, which may quote other users' data. For development.
-   *
-   * @internal
-   */
-  readonly showsErrors?: boolean;
-  /**
-   * Whether the cluster has a secret, so that a caller may lack the right to read what its command has touched.
-   *
-   * @internal
-   */
-  readonly hasSecret?: boolean;
   /**
    * Smaller thresholds, for simulations and full disks.
    *
@@ -139,43 +121,6 @@ export interface NodeOptions {
     readonly spareWeight: number;
     readonly entryBytes?: number;
   };
-  /**
-   * Returns whether the host has the memory to go on building indexes.
-   *
-   * @internal
-   */
-  readonly hasRoomForIndexes?: () => boolean;
-  /**
-   * Returns whether a member was last heard with another protocol. The host drops its messages.
-   *
-   * @internal
-   */
-  readonly hasHeardOtherProtocol?: () => boolean;
-  /**
-   * Whether the node runs inside an application, whose files the host cannot turn into a build ID.
-   *
-   * @internal
-   */
-  readonly isEmbedded?: boolean;
-  /**
-   * Remembers across restarts which builds of the state machine have been found to fit this node's data.
-   *
-   * @internal
-   */
-  readonly servedBuilds?: { readonly hasOwn: boolean; addOwn(): void };
-  /**
-   * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
-   * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
-   *
-   * @internal
-   */
-  readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
-  /**
-   * Refuses the calls of a state machine that keep ending the process.
-   *
-   * @internal
-   */
-  readonly callGuard?: CallGuard;
 }
 
 /** The address of a client. The node does not interpret it. */

@@ -19,8 +19,9 @@ import { Outbox, type TimerName } from "./outbox.ts";
 import type { Effect, Env, Input, NodeOptions, Settings } from "./ports.ts";
 import type { Links } from "./replication/links.ts";
 import { Replication } from "./replication/replication.ts";
-import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./replication/whole_updates.ts";
+import { SLOWEST_BYTES_PER_MS, wholeUpdateBytes } from "./replication/whole_updates.ts";
 import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
+import { USUAL_BYTES_PER_MS } from "../store/limits.ts";
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface ReplicatedValue {
@@ -400,7 +401,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** Returns everything that must survive a crash. */
   override save(): NodeState {
     const { instanceNumber, membership, options, paxos, state } = this;
-    const snapshot = options.logsChanges ? state.head() : state.save();
+    const snapshot = options.logsChanges ? state.summary() : state.save();
     const { memory, wasMember, leaseWindowMs } = membership.voter.save();
     const acceptor = paxos.acceptor.save();
     const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };

@@ -91,7 +91,7 @@ export function descriptionOf({ text, next }: Pick<Diagnostic, "text" | "next">)
 }
 
 /** The shortages that this release reports. */
-export type ShortageCode =
+export type FindingCode =
   | "busy_machine"
   | "call_suspended"
   | "different_builds"
@@ -117,7 +117,7 @@ export type ShortageCode =
   | `out_of_${"lists" | "histories" | "event_readers" | "redacted_event_readers"}`;
 
 /** A resource that a node or the cluster is short of. */
-export interface ShortageReport<Code extends string = string> {
+export interface FindingReport<Code extends string = string> {
   /** Identifies the shortage. Later releases may add codes. */
   readonly code: Code;
   /** The name of the token whose writes are refused, or that holds the most of what is lacking. */

@@ -1,5 +1,5 @@
 // The notice about a cluster time that is ahead of the clocks, for the log, `status`, `doctor`, `/ui` and the metrics.
-import type { ShortageReport } from "./diagnostic.ts";
+import type { FindingReport } from "./diagnostic.ts";
 
 /**
  * The rate at which a cluster time that is ahead of the clocks advances. They catch up with it, even if one drifts by
@@ -9,7 +9,7 @@ export const AHEAD_RATE = 0.95;
 
 export type TimeAheadCode = "time_ahead";
 
-export function timeAheadNotice(aheadMs: number): ShortageReport<TimeAheadCode> {
+export function timeAheadNotice(aheadMs: number): FindingReport<TimeAheadCode> {
   const lag = 1 - AHEAD_RATE;
   return {
     code: "time_ahead",

@@ -10,7 +10,7 @@ import { LeaseClock } from "./lease_clock.ts";
 import { ALL_VALUES, DEFAULT_QUOTA_BYTES } from "./limits.ts";
 import { MachineRunner } from "../machine/run/machine_runner.ts";
 import type { Members } from "./members.ts";
-import { type Head, MISSING, type Snapshot } from "./snapshot.ts";
+import { MISSING, type Snapshot, type Summary } from "./snapshot.ts";
 import { Sessions, type UpdateResult } from "./sessions.ts";
 import { POSITIONS, revisionAt, type Row } from "./steps.ts";
 import { Store } from "./store.ts";
@@ -64,7 +64,7 @@ export class ChainState {
   changedIn: number = -1;
   #writer: DirectWriter;
   #saved: Snapshot | null = null;
-  #head: Snapshot | null = null;
+  #summary: Snapshot | null = null;
   #version = PROTOCOL_VERSION;
   #quota = DEFAULT_QUOTA_BYTES;
   #clusterId: string | undefined;
@@ -146,7 +146,7 @@ export class ChainState {
   }
 
   /**
-   * The keys and leases, which are saved and sent apart from the `head`.
+   * The keys and leases, which are saved and sent apart from the `summary`.
    *
    * @internal
    */
@@ -158,7 +158,7 @@ export class ChainState {
   apply(entry: Entry, instanceNumber: number): UpdateResult[] {
     const { members = [], updates = [], now = 0, idleUpTo, clusterId, lease } = entry;
     const { store } = this;
-    this.#saved = this.#head = null;
+    this.#saved = this.#summary = null;
     this.#version = entry.version ?? this.#version;
     if (idleUpTo !== undefined) this.sessions.forget(idleUpTo);
     for (const change of members) this.members.apply(change, instanceNumber);
@@ -209,8 +209,8 @@ export class ChainState {
    *
    * @internal
    */
-  head(): Snapshot {
-    return this.#head ??= this.#snapshotOf(NO_ROWS, this.contents.digest);
+  summary(): Snapshot {
+    return this.#summary ??= this.#snapshotOf(NO_ROWS, this.contents.digest);
   }
 
   #snapshotOf(machine: readonly Row[], digest?: Snapshot["digest"]): Snapshot {
@@ -242,7 +242,7 @@ export class ChainState {
     return saved;
   }
 
-  /** Restores what `save` returned, or a head that has what its digest stands for. */
+  /** Restores what `save` returned, or a summary that has what its digest stands for. */
   restore(snapshot: Snapshot): void {
     const { runner, store } = this;
     const { version = 1 } = snapshot.runs ?? {};
@@ -266,10 +266,10 @@ export class ChainState {
     this.#clusterId = snapshot.clusterId;
     this.#leaseWindowMs = snapshot.leaseWindowMs;
     this.#saved = snapshot.digest === undefined ? snapshot : null;
-    this.#head = null;
+    this.#summary = null;
   }
 
-  #restoreContents({ [MISSING]: missing }: Head): void {
+  #restoreContents({ [MISSING]: missing }: Summary): void {
     const { store } = this;
     if (missing === undefined) throw new Error("the snapshot has only a digest of its keys, and cannot be restored");
     // A `Contents` is recognized by its shape, because `instanceof` would fail across copies of the library.

@@ -4,6 +4,12 @@ import type { Step } from "./steps.ts";
 /** The largest datagram that a node sends, in bytes. */
 export const MAX_DATAGRAM_BYTES = 60_000;
 
+/** Flow control neither holds back an update of this size, nor limits an entry to less. */
+export const SMALL_BYTES = 4000;
+
+/** How fast a quorum on a local network receives and saves an update. */
+export const USUAL_BYTES_PER_MS = 20_000;
+
 /** Space reserved in a datagram for names, IDs and JSON keys. */
 const ENVELOPE_BYTES = 1_000;
 

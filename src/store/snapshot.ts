@@ -34,7 +34,7 @@ export interface Snapshot extends SessionsState {
   /** The limit on the size of the store, in bytes. */
   readonly quota: number;
   /**
-   * Makes the snapshot a head: it has no keys and leases, which are saved and sent in pieces.
+   * Makes the snapshot a summary: it has no keys and leases, which are saved and sent in pieces.
    *
    * @internal
    */
@@ -48,9 +48,9 @@ export interface Snapshot extends SessionsState {
 export const MISSING: unique symbol = Symbol.for("paxos.missing") as never;
 
 /**
- * A head can be restored once it has what its digest stands for: all keys and leases, or the changes that this node
+ * A summary can be restored once it has what its digest stands for: all keys and leases, or the changes that this node
  * lacks.
  */
-export interface Head extends Snapshot {
+export interface Summary extends Snapshot {
   readonly [MISSING]?: Contents | readonly InstanceChanges[];
 }

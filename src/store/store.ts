@@ -264,18 +264,18 @@ export class Store {
   }
 
   /** Returns the state besides the rows; `undefined` while there is none. A head leaves the leases out too. */
-  save(isHead = false): StoreState | undefined {
+  save(isSummary = false): StoreState | undefined {
     const { leasesRevision, deletions, floor } = this.#revisions;
     const { commandBytes } = this;
-    const state = { leases: isHead ? [] : this.leases.list, leasesRevision, deletions, floor };
+    const state = { leases: isSummary ? [] : this.leases.list, leasesRevision, deletions, floor };
     if (commandBytes !== undefined) return Object.assign(state, { commandBytes });
     // Judged by content, because replicas must save the same whether or not they have restored a snapshot.
     if (leasesRevision === EMPTY.leasesRevision && deletions.length === 0 && this.leases.size === 0) return undefined;
     return state;
   }
 
-  restore(state: StoreState = EMPTY, isHead = false): void {
-    if (!isHead) this.leases.load(state.leases);
+  restore(state: StoreState = EMPTY, isSummary = false): void {
+    if (!isSummary) this.leases.load(state.leases);
     this.#revisions = state;
     this.commandBytes = state.commandBytes;
   }

@@ -1,7 +1,7 @@
 // Runs `backup`, `restore` and `recover` against servers in this process, and inspects their files.
 import { withContents } from "../../src/node/log/change_log.ts";
 import type { Contents } from "../../src/store/rows/contents.ts";
-import { type Head, MISSING } from "../../src/store/snapshot.ts";
+import { MISSING, type Summary } from "../../src/store/snapshot.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { assertEquals } from "../assert.ts";
@@ -34,7 +34,7 @@ export async function backupOf(servers: Servers) {
 
 export function keysIn(path: string): number {
   const { snapshot } = withContents(readState(path)!.state, new SegmentStore(path));
-  return ((snapshot as Head)[MISSING] as Contents).rows.size;
+  return ((snapshot as Summary)[MISSING] as Contents).rows.size;
 }
 
 export const namesIn = (path: string) => [...Deno.readDirSync(path)].map(({ name }) => name).sort();

@@ -2,7 +2,7 @@
 // origins, so a code without a row fails the type check of the tests. After a change, run
 // `deno task generate findings`.
 import type { Notice } from "../../src/client/diagnosis/findings.ts";
-import type { DiagnosticCode, ShortageCode } from "../../src/protocol/diagnostic.ts";
+import type { DiagnosticCode, FindingCode } from "../../src/protocol/diagnostic.ts";
 import type { TimeAheadCode } from "../../src/protocol/time_ahead.ts";
 import type { ServiceCode } from "../../src/server/http/findings.ts";
 
@@ -26,7 +26,12 @@ export interface Row {
 /** The kinds that only group shortages. Such a finding always has a `code`. */
 type Group = "shortage" | "low_capacity";
 
-export type FindingCode = DiagnosticCode | ShortageCode | ServiceCode | TimeAheadCode | Exclude<Notice["kind"], Group>;
+export type DocumentedCode =
+  | DiagnosticCode
+  | FindingCode
+  | ServiceCode
+  | TimeAheadCode
+  | Exclude<Notice["kind"], Group>;
 
 export const WARNING: readonly Check[] = ["doctor", "PaxosShortage"];
 export const PROBLEM: readonly Check[] = ["doctor", "status", "PaxosTrouble"];
@@ -68,7 +73,7 @@ const BROKEN_LINK: Row = {
     "Check the routes, and [open each node's port](../guides/deploy.md#write-the-configuration) (1234 by default) for UDP and TCP.",
 };
 
-export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
+export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   agreement_broken: {
     meaning: "Two nodes have different values at the same instance.",
     fails: ["doctor", "status"],

@@ -1,5 +1,5 @@
 // Compares the table of findings with what the probes, the commands and the documented alerts make of each finding.
-import { type FindingCode, FINDINGS } from "./findings_catalog.ts";
+import { type DocumentedCode, FINDINGS } from "./findings_catalog.ts";
 import { diagnoseUnresponsive, type NodeProbe } from "../../src/cli/doctor/diagnosis.ts";
 import { findingLines, FINDINGS_PAGE } from "../../src/cli/doctor/doctor.ts";
 import { isAboutSpace } from "../../src/cli/status.ts";
@@ -68,7 +68,7 @@ const noticed: Setup = (code) => ({ status: { notices: [{ code, text: "what", ne
 const TIMERS = { failed: 0, dropped: 0, names: [], waiting: [] };
 
 /** The codes that are left out are refusals. `null` marks what only `doctor` finds, and not in any status. */
-const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Setup | null> = {
+const SETUPS: Record<Exclude<DocumentedCode, `${"out_of" | "token"}_${string}`>, Setup | null> = {
   agreement_broken: having({ value: "another" }),
   blocked_tcp: null,
   busy_machine: refused,

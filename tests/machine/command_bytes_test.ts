@@ -1,5 +1,5 @@
 import { collection, machine } from "../../src/machine/machine.ts";
-import { shortageFindings } from "../../src/node/status/shortages.ts";
+import { statusFindings } from "../../src/node/status/findings.ts";
 import { bytesByToken, chargeChanges } from "../../src/machine/run/commands/command_bytes.ts";
 import { type Share, Store } from "../../src/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -40,7 +40,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     call("b", "log", 1);
     cluster.restart(NAMES);
     assertEquals(kilobytes(), NAMES.map(() => "leak 3,a 2,b 1"));
-    const [finding] = shortageFindings("A", cluster.node("A").execution.health.status(null));
+    const [finding] = statusFindings("A", cluster.node("A").execution.health.status(null));
     assertStringIncludes(finding!.text, "the commands of token leak have added about 3");
   });
 }

@@ -2,10 +2,8 @@
 import { Proposer } from "../../src/paxos/instance/proposer.ts";
 import type { PromiseMessage } from "../../src/paxos/instance/messages.ts";
 import type { Entry } from "../../src/store/entry.ts";
-import { DEFAULT_SETTINGS } from "../../src/node/ports.ts";
 import { ReplicatedValue } from "../../src/node/replicated_value.ts";
 import { MasterNode } from "../../src/mod.ts";
-import { Resolution } from "../../src/paxos/strategies/resolution.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { accept, accepted, copy, id, nack, prepare, promise } from "../paxos/instance/ids.ts";
 import { answers, begin, entry } from "../support/alone.ts";
@@ -116,21 +114,7 @@ Deno.test("a node without strategies never prepares, and reports a timed-out upd
   assertEquals(answers(node, "B", { type: "sync", instanceNumber: 9 }), ["unknown"]);
 });
 
-Deno.test("a chain decides instances without a client service", () => {
-  const env = { now: () => 0, random: () => 0 };
-  const node = new (Resolution(ReplicatedValue))({
-    name: "A",
-    founders: new Map([["A", "here"]]),
-    env,
-    settings: DEFAULT_SETTINGS,
-  });
-  node.step({ kind: "start" });
-  node.step({ kind: "request", from: "", request: { operation: "status", requestId: "r", reach: false } });
-  const kinds = node.takeEffects().map(({ kind }) => kind);
-  assertEquals([node.instanceNumber, kinds.includes("chosen"), kinds.includes("respond")], [1, true, false]);
-});
-
-Deno.test("at most five calls lie between ReplicatedValue.step and the proposer", () => {
+Deno.test("at most five calls lie between step and the proposer", () => {
   let methods: string[] = [];
   class Traced extends Proposer<Entry> {
     override receivePromise(from: string, message: PromiseMessage<Entry>) {

@@ -32,7 +32,7 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
     action: "clone",
     kinds: UNSAFE,
     target: CopyDetector.prototype,
-    overrides: { isWaiting: false, hear() {} },
+    overrides: { isWaiting: false, heartbeatReceived() {} },
   },
   "old-cluster-counts": {
     action: "recreate",
@@ -59,7 +59,7 @@ export const FAULTS: Readonly<Record<string, PlantedFault>> = {
           for (const { name, memory } of this.isAsking ? members.save().members : []) {
             const hello = heartbeats.helloTo(name);
             const recalls = { memory: voter.storageId, progress: null };
-            this.hear(name, { ...hello, memory: memory!, recalls, answersCheck: hello.check! });
+            this.heartbeatReceived(name, { ...hello, memory: memory!, recalls, answersCheck: hello.check! });
           }
         }, 5000);
       },

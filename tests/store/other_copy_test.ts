@@ -9,7 +9,7 @@ Deno.test("a node restores the keys that a host with another copy of the library
   state.apply({ updates: [{ key: "k", value: "v", session: [0, "s", 1] }] }, 2);
   const loaded = new Contents();
   loaded.rows.load(state.contents.rows.list);
-  const head = { ...state.head(), [MISSING]: loaded };
+  const head = { ...state.summary(), [MISSING]: loaded };
   const restarted = new Replica().state;
   restarted.restore(head);
   assertEquals(restarted.store.read("k"), "v");

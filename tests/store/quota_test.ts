@@ -36,8 +36,8 @@ const set = (key: string, value: string, more = {}): Step => ({ op: "set", key, 
 Deno.test("the head of a state has a digest in place of the keys, and cannot be restored alone", () => {
   const replica = new Replica();
   replica.txn([set("b", "1"), set("a", "2")]);
-  assertEquals([replica.state.head().machine, replica.state.head().digest?.keys], [[], 2]);
-  assertThrows(() => new Replica().state.restore(replica.state.head()), Error, "only a digest");
+  assertEquals([replica.state.summary().machine, replica.state.summary().digest?.keys], [[], 2]);
+  assertThrows(() => new Replica().state.restore(replica.state.summary()), Error, "only a digest");
 });
 
 Deno.test("the keys are sorted, but a read of all values has the oldest first", () => {

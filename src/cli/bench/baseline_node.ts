@@ -117,7 +117,7 @@ export class BaselineNode {
 
   #stateWith({ instanceNumber, proposalId, value }: Accept): NodeState {
     const acceptor = { promisedId: proposalId, acceptedId: proposalId, acceptedValue: value };
-    const snapshot = this.#state!.head();
+    const snapshot = this.#state!.summary();
     return { memory: STORAGE_ID, wasMember: true, leaseWindowMs: 0, instanceNumber, snapshot, acceptor };
   }
 

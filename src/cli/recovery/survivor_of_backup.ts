@@ -61,7 +61,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
       `warning: the values take ${bytes} bytes, so the new cluster has a quota of ${quota / 1e6} MB: see paxos quota`,
     );
   }
-  const snapshot = { ...new ChainState(new Members([])).head(), ...machine, quota, digest: { sum, keys, bytes } };
+  const snapshot = { ...new ChainState(new Members([])).summary(), ...machine, quota, digest: { sum, keys, bytes } };
   return { ...origin, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
 }
 

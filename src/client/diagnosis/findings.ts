@@ -8,7 +8,7 @@ import { diagnosticsOf } from "./diagnostics.ts";
 import { withDivergence } from "./divergence.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, silenceOf } from "./reports.ts";
 import { quoted } from "../../system/platform/shell.ts";
-import { shortageFindingsOf } from "./usage.ts";
+import { statusFindingsOf } from "./usage.ts";
 
 export interface Finding {
   /** Stable identifier, printed by `doctor --json`. */
@@ -57,7 +57,7 @@ export function codeOf({ kind, code }: Finding | Notice): string {
 /** Returns the notices that follow from the nodes' reports. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
   const answers = answersOf(reports);
-  return [...credentialNotices(answers), ...timeNotices(answers), ...shortageFindingsOf(answers, "notice") as Notice[]];
+  return [...credentialNotices(answers), ...timeNotices(answers), ...statusFindingsOf(answers, "notice") as Notice[]];
 }
 
 /** Options of the current command that suggested commands must repeat. */
@@ -106,7 +106,7 @@ export function findingsOf(
     // Skip nodes in a transfer: peers ignore an empty node's probes until it has the store and the cluster ID, which is
     // no broken link.
     ...linkFindings(reports.filter(({ name, status }) => !ignored.has(name) && status?.transfer === undefined)),
-    ...shortageFindingsOf(answersOf(reports), "warning"),
+    ...statusFindingsOf(answersOf(reports), "warning"),
   ]);
 }
 

@@ -1,7 +1,7 @@
 // Reports how full the store is, for `status` and `doctor`.
-import type { ShortageReport } from "../../protocol/diagnostic.ts";
+import type { FindingReport } from "../../protocol/diagnostic.ts";
 import { fullness } from "../../node/status/capacity.ts";
-import { type ShortageFinding, shortageFindings, WRITE_REFUSED } from "../../node/status/shortages.ts";
+import { type StatusFinding, statusFindings, WRITE_REFUSED } from "../../node/status/findings.ts";
 import { counted } from "../../system/platform/counted.ts";
 import type { Answer } from "./reports.ts";
 
@@ -23,23 +23,23 @@ export function usageSummary(answers: readonly Answer[]): string[] {
  * One oversized write must not fail the scripts that run `doctor`. In the metrics and `/status` it remains a warning,
  * because alert rules select that level.
  */
-function levelOf({ code, level }: ShortageFinding): ShortageFinding["level"] {
+function levelOf({ code, level }: StatusFinding): StatusFinding["level"] {
   return code === WRITE_REFUSED ? "notice" : level;
 }
 
 /** Returns what the nodes lack. The store is judged by the node that is furthest ahead. */
-export function shortages(answers: readonly Answer[]): (ShortageFinding & { readonly node: string | null })[] {
+export function shortages(answers: readonly Answer[]): (StatusFinding & { readonly node: string | null })[] {
   const usage = latest(answers, "usage");
   const timers = latest(answers, "timers");
   const noRoom = answers.find(({ noRoom }) => noRoom)?.noRoom;
   const store = { ...(usage && { usage }), ...(noRoom && { noRoom }), ...(timers && { timers }) };
   const own = answers.flatMap((answer) =>
-    shortageFindings(answer.name, { ...answer, ...store }).filter(({ source }) =>
+    statusFindings(answer.name, { ...answer, ...store }).filter(({ source }) =>
       source !== "store" && source !== "timers"
     )
       .map((finding) => ({ ...finding, level: levelOf(finding), node: answer.name }))
   );
-  return [...own, ...shortageFindings("", store, answers).map((finding) => ({ ...finding, node: null }))];
+  return [...own, ...statusFindings("", store, answers).map((finding) => ({ ...finding, node: null }))];
 }
 
 const KINDS = {
@@ -51,10 +51,10 @@ const KINDS = {
 } as const;
 
 /** Returns the shortages of one level, with the kinds that `doctor --json` prints. */
-export function shortageFindingsOf(
+export function statusFindingsOf(
   answers: readonly Answer[],
-  wanted: ShortageFinding["level"],
-): (ShortageReport & { kind: typeof KINDS[keyof typeof KINDS]; node: string | null })[] {
+  wanted: StatusFinding["level"],
+): (FindingReport & { kind: typeof KINDS[keyof typeof KINDS]; node: string | null })[] {
   return shortages(answers).filter(({ level }) => level === wanted)
     .map(({ source, level: _, node, ...finding }) => ({ kind: KINDS[source], node, ...finding }));
 }

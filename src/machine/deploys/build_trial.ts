@@ -11,8 +11,8 @@ import type { MemberBuilds } from "./member_builds.ts";
 import {
   type Diagnostic,
   diagnostic,
-  type ShortageCode,
-  type ShortageReport,
+  type FindingCode,
+  type FindingReport,
   withoutItems,
 } from "../../protocol/diagnostic.ts";
 
@@ -189,7 +189,7 @@ export function trialTroubles({ name, options }: MachineNode, trial: BuildTrial)
 }
 
 /** Reports items that only a peer's file accepts. That is a notice, because a harmless deploy can cause it. */
-export function otherSchemaFindings({ name }: MachineNode, trial: BuildTrial): ShortageReport<ShortageCode>[] {
+export function otherSchemaFindings({ name }: MachineNode, trial: BuildTrial): FindingReport<FindingCode>[] {
   const misfits = trial.isPending ? undefined : trial.misfits.find((own) => trial.fitsPeerBetter(own));
   if (misfits === undefined) return [];
   const text = `on node ${name}, ${misfits.summary}, unlike on another node`;

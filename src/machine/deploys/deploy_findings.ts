@@ -2,11 +2,11 @@
 import type { MachineNode } from "../run/runtime_node.ts";
 import { BuildsOfVersion, SET_BUILD_ID } from "./member_builds.ts";
 import type { Rollout } from "./rollout.ts";
-import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import { editedVersions } from "./deploy_record.ts";
 import { listOf, shortName } from "../run/call_names.ts";
 
-type Finding = ShortageReport<ShortageCode>;
+type Finding = FindingReport<FindingCode>;
 
 export function editFindings({ name, state }: MachineNode): Finding[] {
   const { model } = state.runner.program;

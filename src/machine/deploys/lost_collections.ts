@@ -1,5 +1,5 @@
 // Finds the collections that have items, but that this node's file does not declare, as after a rename in the editor.
-import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
@@ -64,7 +64,7 @@ export function lostCollectionAdvice(name: string): string {
     "otherwise declare it again, until a walk has deleted its items";
 }
 
-export function lostCollectionFindings(node: MachineNode, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
+export function lostCollectionFindings(node: MachineNode, awaited: readonly string[]): FindingReport<FindingCode>[] {
   const {
     name,
     peers,

@@ -1,8 +1,7 @@
 import type { Snapshot } from "../../store/chain_state.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import type { Context } from "../../node/context.ts";
-import type { Heartbeats } from "../../node/membership/heartbeats.ts";
+import type { PeerHeartbeats, RuntimeNode } from "../run/runtime_node.ts";
 
 /**
  * Drops the messages of nodes with another state machine, so that no entry is applied incorrectly.
@@ -12,7 +11,10 @@ import type { Heartbeats } from "../../node/membership/heartbeats.ts";
 export class MachineCheck {
   #mismatch: Diagnostic | null = null;
 
-  constructor(readonly node: Context, protected readonly heartbeats: Heartbeats) {}
+  constructor(
+    readonly node: Pick<RuntimeNode, "name" | "state" | "hasVote">,
+    protected readonly heartbeats: PeerHeartbeats,
+  ) {}
 
   /** `undefined` stands for the plain store. */
   get #own(): string | undefined {

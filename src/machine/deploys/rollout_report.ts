@@ -1,6 +1,6 @@
 // Reports how a node's file relates to the data of its state machine, and how far a migration has come. Only the texts
 // of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces those.
-import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, type FindingCode, type FindingReport } from "../../protocol/diagnostic.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { MigrationFailure } from "./migration_failures.ts";
@@ -137,7 +137,7 @@ function otherRemedy(error: string): string {
 export function sourceFindings(
   node: MachineNode,
   routing: { hasOtherSource(peer: string): boolean },
-): ShortageReport<ShortageCode>[] {
+): FindingReport<FindingCode>[] {
   const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
   if (others.length === 0) return [];
   const text = `the commands, queries or indexes of node ${node.name} differ from those of ${others.join(", ")}`;
@@ -149,7 +149,7 @@ export function fileFindings(
   node: MachineNode,
   rollout: Rollout,
   awaited: readonly string[],
-): ShortageReport<ShortageCode>[] {
+): FindingReport<FindingCode>[] {
   const { name, peers, state, membership: { heartbeats } } = node;
   const { blocker } = rollout;
   if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {

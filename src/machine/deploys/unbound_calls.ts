@@ -1,4 +1,4 @@
-import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import type { Call } from "../run/call.ts";
 import { type Refusal, REFUSALS } from "../../store/refusals.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -33,7 +33,7 @@ export class UnboundCalls {
     return null;
   }
 
-  get findings(): ShortageReport<ShortageCode>[] {
+  get findings(): FindingReport<FindingCode>[] {
     const { env, name: self } = this.node;
     const names = [...this.#seenAtMs].filter(([, atMs]) => env.now() < atMs + REPORTED_MS).map(([name]) => name);
     if (names.length === 0) return [];

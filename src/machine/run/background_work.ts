@@ -2,13 +2,12 @@ import type { Entry, Output, Update } from "../../store/entry.ts";
 import { describeText } from "../../store/entry_text.ts";
 import type { UpdateResult } from "../../store/sessions.ts";
 import { updateBytes } from "../../store/sizes.ts";
-import type { ClusterTime } from "../../node/replication/cluster_time.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { commandOf, type Obstacle, TimerQueue } from "../timers/timer_queue.ts";
 import type { Maintenance } from "./maintenance.ts";
-import type { MachineNode } from "./runtime_node.ts";
+import type { ClusterClock, MachineNode } from "./runtime_node.ts";
 import type { PageLimits } from "./commands/speculation.ts";
 import { isMaintenance } from "./maintenance_updates.ts";
 import { TIMERS } from "../program.ts";
@@ -78,7 +77,7 @@ export class BackgroundWork {
 
   constructor(
     private readonly node: MachineNode,
-    private readonly time: ClusterTime,
+    private readonly time: ClusterClock,
     timeLimit: TimeLimit,
     private readonly maintenance: Maintenance,
     private readonly scheduler: Scheduler,

@@ -1,5 +1,4 @@
-import type { Room } from "../../node/replication/room.ts";
-import type { MachineNode } from "./runtime_node.ts";
+import type { FreeSpace, MachineNode } from "./runtime_node.ts";
 import { Execution } from "./commands/execution.ts";
 import type { LiveQueries } from "./queries/live_queries.ts";
 import { Queries } from "./queries/queries.ts";
@@ -15,7 +14,7 @@ export interface CallParts {
   readonly live: LiveQueries;
 }
 
-export function buildCallParts(node: MachineNode, room: Room): CallParts {
+export function buildCallParts(node: MachineNode, room: FreeSpace): CallParts {
   const scheduler = node.createPiece(Scheduler, node);
   const timeLimit = new TimeLimit(node);
   const execution = node.createPiece(Execution, node, room, timeLimit, scheduler);

@@ -3,7 +3,6 @@ import type { CallParts } from "./call_parts.ts";
 import type { Queries } from "./queries/queries.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "./commands/command_source.ts";
-import type { Context } from "../../node/context.ts";
 import type { Entry, Update } from "../../store/entry.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
 import type { MachineNode } from "./runtime_node.ts";
@@ -158,7 +157,9 @@ export class MachineRuntime implements Runtime {
 }
 
 /** For hosts and the simulator, which follow migrations and timers. */
-export function machineRuntimeOf(node: Context | null): MachineRuntime | null {
+export function machineRuntimeOf(
+  node: { readonly execution: { readonly runtime: Runtime } } | null,
+): MachineRuntime | null {
   const runtime = node?.execution.runtime;
   return runtime instanceof MachineRuntime ? runtime : null;
 }

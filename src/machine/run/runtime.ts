@@ -3,7 +3,7 @@
 import type { Activity, CallType } from "../../protocol/activity.ts";
 import type { Queries } from "./queries/queries.ts";
 import type { CommandRun, Overlong } from "../../protocol/messages.ts";
-import type { Diagnostic, ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { Diagnostic, FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import type { Entry, Update } from "../../store/entry.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import type { StatusResult } from "../../protocol/responses.ts";
@@ -114,9 +114,9 @@ export interface Routing {
  */
 export interface Reports {
   status(awaited: readonly string[]): Pick<StatusResult, "machine" | "timers"> & { readonly troubles: Diagnostic[] };
-  findings(awaited: readonly string[]): ShortageReport<ShortageCode>[];
+  findings(awaited: readonly string[]): FindingReport<FindingCode>[];
   /** See `StatusResult.notices`. */
-  notices?(awaited: readonly string[]): ShortageReport<ShortageCode>[];
+  notices?(awaited: readonly string[]): FindingReport<FindingCode>[];
   usage(): Pick<StoreUsage, "commandBytes" | "indexBytes">;
   /** Returns `null` without a machine. */
   activity(isVisible: (type: CallType, name: string) => boolean, hasQuorum: boolean): Activity | null;

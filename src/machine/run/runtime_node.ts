@@ -1,18 +1,140 @@
-import type { ClusterTime } from "../../node/replication/cluster_time.ts";
-import type { Context } from "../../node/context.ts";
+// What the runtime needs of the node that it runs in. The node implements these interfaces, and documents the members.
+import type { BaseOutbox } from "../../paxos/chain/outbox.ts";
+import type { BaseEnv, BaseSettings } from "../../paxos/chain/ports.ts";
+import type { PaxosInstance } from "../../paxos/instance/instance.ts";
+import type { Hello, PeerMessage } from "../../protocol/messages.ts";
+import type { ChainState } from "../../store/chain_state.ts";
+import type { Entry, Update } from "../../store/entry.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
-import type { Heartbeats } from "../../node/membership/heartbeats.ts";
-import type { Program } from "../program.ts";
 import type { DerivedIndexes } from "../indexes/derived_indexes.ts";
+import type { Program } from "../program.ts";
+import type { CallGuard } from "./call_guard.ts";
+import type { MachineTimer } from "./runtime.ts";
 
-/**
- * What a runtime may ask of its node.
- *
- * @internal
- */
-export interface RuntimeNode extends Context {
-  readonly membership: Context["membership"] & { readonly heartbeats: Heartbeats };
-  readonly replication: Context["replication"] & { readonly time: ClusterTime };
+/** The options of a node that its runtime uses. */
+export interface RuntimeOptions {
+  /**
+   * The JavaScript runtime, which decides how the source text of a function is printed.
+   *
+   * @internal
+   */
+  readonly runtime?: string;
+  /**
+   * Whether callers get the message of a bug in the state machine, which may quote other users' data. For development.
+   *
+   * @internal
+   */
+  readonly showsErrors?: boolean;
+  /**
+   * Whether the cluster has a secret, so that a caller may lack the right to read what its command has touched.
+   *
+   * @internal
+   */
+  readonly hasSecret?: boolean;
+  /**
+   * Returns whether the host has the memory to go on building indexes.
+   *
+   * @internal
+   */
+  readonly hasRoomForIndexes?: () => boolean;
+  /**
+   * Returns whether a member was last heard with another protocol. The host drops its messages.
+   *
+   * @internal
+   */
+  readonly hasHeardOtherProtocol?: () => boolean;
+  /**
+   * Whether the node runs inside an application, whose files the host cannot turn into a build ID.
+   *
+   * @internal
+   */
+  readonly isEmbedded?: boolean;
+  /**
+   * Remembers across restarts which builds of the state machine have been found to fit this node's data.
+   *
+   * @internal
+   */
+  readonly servedBuilds?: { readonly hasOwn: boolean; addOwn(): void };
+  /**
+   * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
+   * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
+   *
+   * @internal
+   */
+  readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
+  /**
+   * Refuses the calls of a state machine that keep ending the process.
+   *
+   * @internal
+   */
+  readonly callGuard?: CallGuard;
+}
+
+/** @internal */
+export interface PeerHeartbeats {
+  readonly roundTrips: { readonly quorumMs: number };
+  of(name: string, storageId?: string): Hello | null;
+  last(name: string): Hello | null;
+  ask(name: string): void;
+  renew(): void;
+}
+
+/** @internal */
+export interface ClusterClock {
+  readonly forQuery: number;
+  review(): void;
+}
+
+/** @internal */
+export interface FreeSpace {
+  refusalToSave(bytes: number): string | null;
+}
+
+interface Warning {
+  readonly kind: "trouble";
+  readonly text: string;
+  readonly redactedText?: string | undefined;
+  readonly code?: "misfit" | "overlong_call" | "query_failed";
+  readonly reason?: string;
+}
+
+/** @internal */
+export interface RuntimeNode {
+  readonly name: string;
+  readonly options: RuntimeOptions;
+  readonly env: BaseEnv & { wallNow?(): number };
+  readonly settings: BaseSettings;
+  readonly sizes: { readonly entry: number; readonly pageWrites?: number; readonly quickCalls?: number };
+  readonly out: Pick<BaseOutbox<MachineTimer | "live review">, "setTimer" | "cancelTimer" | "drop"> & {
+    readonly batch: number;
+    send(to: string, message: PeerMessage, beforeSave?: boolean): void;
+    put(warning: Warning): void;
+  };
+  readonly links: { readonly entryBytes: number | null; mayPropose(update: Update, bytes: number): boolean } | null;
+  readonly instanceNumber: number;
+  readonly paxos: PaxosInstance<Entry>;
+  readonly state: ChainState;
+  readonly peers: readonly string[];
+  readonly resendMs: number;
+  readonly promisedEarlier: boolean;
+  readonly isDecisionNeeded: boolean;
+  readonly hasVote: boolean;
+  readonly isOutvoted: boolean;
+  readonly otherMaster: string | null;
+  readonly membership: { readonly heartbeats: PeerHeartbeats };
+  readonly replication: {
+    readonly time: ClusterClock;
+    readonly proposals: {
+      readonly size: number;
+      readonly bytes: number;
+      readonly all: readonly { readonly update: Update }[];
+      holds: ((update: Update) => boolean) | null;
+      sort(rankOf: (update: Update) => number): void;
+    };
+  };
+  createPiece<Args extends unknown[], Piece>(Class: new (...args: Args) => Piece, ...args: Args): Piece;
+  leaseStatus(): { readonly mode: string };
+  offerSoon(): void;
 }
 
 /**

@@ -3,9 +3,9 @@ import { type Call, MAINTENANCE_KEY } from "./call.ts";
 import { TIMER_PREFIX } from "../../store/machine_keys.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { setBounded } from "../../common/bounded_map.ts";
-import type { Context } from "../../node/context.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { nameOf } from "./call_names.ts";
+import type { RuntimeNode } from "./runtime_node.ts";
 
 /**
  * How long a call that exceeded the limit is refused at first. Its running time may depend on the state, so it is
@@ -38,7 +38,7 @@ export class TimeLimit {
   /** The latest slow call, and the total time of slow calls since `takeCauseOf`, for the host's report of a pause. */
   #slow: { readonly name: string; readonly tookMs: number } | null = null;
 
-  constructor(private readonly node: Context) {}
+  constructor(private readonly node: RuntimeNode) {}
 
   get #limitMs(): number {
     return this.node.state.runner.timeLimitMs;
@@ -212,6 +212,6 @@ function throwing(error: unknown): () => never {
 }
 
 /** Broadcasts news about a call. */
-export function tellPeers(node: Context, message: SlowRunMessage | OverlongMessage): void {
+export function tellPeers(node: RuntimeNode, message: SlowRunMessage | OverlongMessage): void {
   for (const peer of node.peers) node.out.send(peer, message);
 }

@@ -1,9 +1,9 @@
-import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import { setBounded } from "../../common/bounded_map.ts";
-import type { Context } from "../../node/context.ts";
 import type { Call } from "./call.ts";
 import { nameOf } from "./call_names.ts";
 import { rowNamedBy } from "./built_ins.ts";
+import type { RuntimeNode } from "./runtime_node.ts";
 
 const WINDOW_MS = 10_000;
 /**
@@ -32,7 +32,7 @@ export class TimeUsage {
   /** The latest window in which the node was busy. */
   #busy = this.#window;
 
-  constructor(private readonly node: Context) {}
+  constructor(private readonly node: RuntimeNode) {}
 
   add(account: string, call: Call, tookMs: number): void {
     // A migration is meant to use the spare time, and the status shows it separately.
@@ -48,7 +48,7 @@ export class TimeUsage {
     if (window.ms >= BUSY_SHARE * WINDOW_MS) this.#busy = window;
   }
 
-  get findings(): ShortageReport<ShortageCode>[] {
+  get findings(): FindingReport<FindingCode>[] {
     const { untilMs, uses } = this.#busy;
     if (this.node.env.now() > untilMs + RETENTION_MS) return [];
     const { call, call: { kind, token } } = [...uses.values()].reduce((a, b) => b.ms > a.ms ? b : a);

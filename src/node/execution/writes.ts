@@ -24,9 +24,9 @@ import { refuseUntilReceived } from "./availability.ts";
 import { BAD_BATCH, isPlainBatch, mayAwaitBootstrap, sizeError } from "./update_limits.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { failedStepOf, lacksIn } from "../../protocol/result_text.ts";
-import { refusalForRoom } from "../status/capacity.ts";
+import { refusalForSpace } from "../status/capacity.ts";
 import { noteLack } from "../status/recent_refusals.ts";
-import { WRITE_REFUSED } from "../status/shortages.ts";
+import { WRITE_REFUSED } from "../status/findings.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -236,7 +236,7 @@ export class Writes {
       membership: { heartbeats },
     } = this.node;
     const { text, next } = code === "shortage"
-      ? refusalForRoom(bytes, lacksIn(result), peers.filter((peer) => heartbeats.of(peer) === null))
+      ? refusalForSpace(bytes, lacksIn(result), peers.filter((peer) => heartbeats.of(peer) === null))
       : { text: result, next: adviceForFullStore(this.node, code) };
     this.node.execution.refusals.add({
       code: WRITE_REFUSED,

@@ -9,8 +9,8 @@
 // - With a link: a message is first abridged, which replaces its large updates with IDs. If it still exceeds a packet,
 //   `#needsStream` decides whether it becomes a stream. Repetitions of a stream are dropped while it is on its way.
 //
-// A peer gets a link when it sends `takesChunks`, `has` or a message of flow control. It loses the link with a heartbeat
-// or a fetch that lacks that field.
+// A peer gets a link when it sends `takesChunks`, `has` or a message of flow control. It loses the link with a
+// heartbeat or a fetch that lacks that field.
 //
 // An incoming message is reassembled, expanded and then passed to the node. If an accept or promise for this instance
 // or the next names an unknown update, it is held while the sender is asked for that update.
@@ -23,12 +23,12 @@
 // - At most one message is held for each peer.
 import { setBounded } from "../../common/bounded_map.ts";
 import type { ReplicatedValue } from "../replicated_value.ts";
-import { type Links, SMALL_BYTES } from "../replication/links.ts";
+import type { Links } from "../replication/links.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { type Ack, type Chunk, type FlowMessage, isFlowMessage, type StreamKind } from "../../protocol/chunks.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Update } from "../../store/entry.ts";
-import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";
+import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS, SMALL_BYTES } from "../../store/limits.ts";
 import { update as updateShape } from "../../protocol/wire/entry_shapes.ts";
 import { peerMessage } from "../../protocol/wire/peer_shapes.ts";
 import { abridge, expand } from "./abridgment.ts";

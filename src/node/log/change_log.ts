@@ -17,7 +17,7 @@
 // - One segment is written at a time, and the current log goes first.
 // - Each new log has a higher generation, so its segments never overwrite those that the state file names.
 import { Contents } from "../../store/rows/contents.ts";
-import { type Head, MISSING } from "../../store/snapshot.ts";
+import { MISSING, type Summary } from "../../store/snapshot.ts";
 import { type NodeState, StateDamage } from "../node_state.ts";
 import type { ReplicatedValue } from "../replicated_value.ts";
 import type { Store } from "../ports.ts";
@@ -278,5 +278,5 @@ function readInto(sweep: Sweep, { log, ...state }: NodeState, files: Pick<Segmen
     const message = `its segments have other keys than it was saved with (${found.keys} of ${expected?.keys})`;
     throw new StateDamage("damaged", message);
   }
-  return { ...state, snapshot: { ...state.snapshot, [MISSING]: sweep.contents } as Head };
+  return { ...state, snapshot: { ...state.snapshot, [MISSING]: sweep.contents } as Summary };
 }

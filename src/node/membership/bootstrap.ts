@@ -78,7 +78,7 @@ export class Bootstrap {
   }
 
   /** Returns the heartbeat field of a node that is ready to become an initial member. */
-  tell(): Pick<Hello, "bootstrap"> {
+  heartbeatFields(): Pick<Hello, "bootstrap"> {
     if (!this.#takesPart) return {};
     const clusterId = this.#reportedId;
     const { address } = this.own;

@@ -118,7 +118,7 @@ export class CopyDetector {
   }
 
   /** Returns the heartbeat fields with this node's place, and with what it has heard under the recipient's name. */
-  tell(to: string): Pick<Hello, "address" | "awayIn" | "start" | "sighted"> {
+  heartbeatFields(to: string): Pick<Hello, "address" | "awayIn" | "start" | "sighted"> {
     if (!this.#isEnabled) return {};
     const { node: { name, env, instanceNumber, state: { members } }, own: { storageId, address } } = this;
     const isAway = !members.isVoter(name, storageId) || this.#otherAddress !== null;
@@ -131,7 +131,7 @@ export class CopyDetector {
     };
   }
 
-  hear(from: string, hello: Hello): void {
+  heartbeatReceived(from: string, hello: Hello): void {
     const { name, env, out, state: { members } } = this.node;
     if (members.isVoter(from, hello.memory)) this.#record(from, hello);
     if (!this.#isEnabled) return;

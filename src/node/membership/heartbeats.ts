@@ -106,7 +106,7 @@ export class Heartbeats {
     }
   }
 
-  /** Sends all heartbeats immediately, to announce a new storage ID or a change of this host's room. */
+  /** Sends all heartbeats immediately, to announce a new storage ID or a change of this host's free space. */
   renew(): void {
     this.#sent.clear();
     this.greet();
@@ -133,10 +133,10 @@ export class Heartbeats {
     const last = this.#received.get(from);
     if (last !== undefined && last.hello.memory !== hello.memory) setBounded(this.#displaced, from, last);
     setBounded(this.#received, from, { hello, atMs: this.node.env.now() });
-    const isFar = this.roundTrips.hear(from, hello);
+    const isFar = this.roundTrips.sample(from, hello);
     this.node.heartbeatReceived(from, hello);
     const pauseMs = REPEAT_INTERVALS * this.node.settings.syncIntervalMs;
-    // The peer is back. Without a fresh heartbeat, it would not count this node's room, or would let the last one
+    // The peer is back. Without a fresh heartbeat, it would not count this node's free space, or would let the last one
     // expire.
     const hasBackedOff = (this.#sent.get(from)?.pauseMs ?? 0) > pauseMs;
     if (hello.asks || isFar || hasBackedOff) this.#send(from, pauseMs);

@@ -134,22 +134,22 @@ export class Membership {
   heartbeatFields(to: string, known: Hello | null): Partial<Hello> {
     return {
       ...(this.rollbackDetector.asks(to) && { asks: true }),
-      ...this.rollbackDetector.tell(to, known?.memory),
-      ...this.copies.tell(to),
-      ...this.identity.succession.tell(),
-      ...this.bootstrap.tell(),
+      ...this.rollbackDetector.heartbeatFields(to, known?.memory),
+      ...this.copies.heartbeatFields(to),
+      ...this.identity.succession.heartbeatFields(),
+      ...this.bootstrap.heartbeatFields(),
     };
   }
 
   heartbeatReceived(from: string, hello: Hello): void {
-    this.copies.hear(from, hello);
-    this.identity.succession.hear(from, hello);
-    this.rollbackDetector.hear(from, hello);
+    this.copies.heartbeatReceived(from, hello);
+    this.identity.succession.heartbeatReceived(from, hello);
+    this.rollbackDetector.heartbeatReceived(from, hello);
   }
 
   /** Adds this part's optional fields to a state that is about to be saved. */
   saveTo(saved: Draft<NodeState>): void {
-    Object.assign(saved, this.copies.save(), this.identity.succession.tell(), this.bootstrap.save());
+    Object.assign(saved, this.copies.save(), this.identity.succession.heartbeatFields(), this.bootstrap.save());
   }
 
   /** Call this after the chain was restored, because the rollback check starts from the acceptor's state. */

@@ -127,7 +127,10 @@ export class RollbackDetector {
   }
 
   /** Returns the heartbeat fields with this node's progress and the progress recorded for the recipient. */
-  tell(name: string, storageId: string | undefined): Pick<Hello, "progress" | "recalls" | "check" | "answersCheck"> {
+  heartbeatFields(
+    name: string,
+    storageId: string | undefined,
+  ): Pick<Hello, "progress" | "recalls" | "check" | "answersCheck"> {
     if (!this.#isEnabled) return {};
     const known = this.#peers.get(name);
     const answersCheck = this.heartbeats.of(name)?.check;
@@ -141,7 +144,7 @@ export class RollbackDetector {
   }
 
   /** Records the progress in a heartbeat, and compares the sender's record of this node with the local state. */
-  hear(from: string, hello: Hello): void {
+  heartbeatReceived(from: string, hello: Hello): void {
     const { memory, progress, recalls } = hello;
     if (!this.#isEnabled) return;
     if (progress !== undefined) this.#remember({ name: from, memory, progress });

@@ -86,7 +86,7 @@ export class RoundTrips {
    * Samples a heartbeat. Returns true if a first sample shows high latency, so that the peer should get its echo
    * immediately.
    */
-  hear(from: string, { stampMs, echoMs }: Hello): boolean {
+  sample(from: string, { stampMs, echoMs }: Hello): boolean {
     const { env, peers, settings: { retransmitMinMs } } = this.node;
     if (stampMs === undefined || !peers.includes(from)) return false;
     const nowMs = env.now();

@@ -35,12 +35,12 @@ export class Succession {
   }
 
   /** Returns the heartbeat field that lists the replaced clusters. */
-  tell(): Pick<Hello, "predecessors"> {
+  heartbeatFields(): Pick<Hello, "predecessors"> {
     return this.predecessors.length === 0 ? {} : { predecessors: this.predecessors };
   }
 
   /** Handles a heartbeat from a node of this cluster. */
-  hear(from: string, { predecessors }: Hello): void {
+  heartbeatReceived(from: string, { predecessors }: Hello): void {
     if (this.predecessors.length === 0) this.predecessors = predecessors ?? this.predecessors;
     this.#newer.delete(from);
   }

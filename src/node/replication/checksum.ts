@@ -1,10 +1,10 @@
 // The checksum that replicas compare. Its result is part of the protocol.
 import type { Snapshot } from "../../store/chain_state.ts";
 
-/** Returns the text to hash for a head, whose digest stands for the keys. */
-export function checksumText(head: Snapshot): string {
+/** Returns the text to hash for a summary, whose digest stands for the keys. */
+export function checksumText(summary: Snapshot): string {
   // At the same instance, a node that has applied no entry since its upgrade has a lower `version` than its peers.
-  const { members, sessions, version: _version, refusalCodes: _codes, refusalData: _data, ...rest } = head;
+  const { members, sessions, version: _version, refusalCodes: _codes, refusalData: _data, ...rest } = summary;
   // The address of a member that was never admitted comes from each node's own configuration.
   const seats = [members.members, members.removed]
     .map((list) => list.map((member) => member.memory === null ? { ...member, address: "" } : member));

@@ -1,6 +1,5 @@
-import { MAX_GROWN_ENTRY_BYTES } from "../../store/limits.ts";
+import { MAX_GROWN_ENTRY_BYTES, SMALL_BYTES } from "../../store/limits.ts";
 import type { Context } from "../context.ts";
-import { SMALL_BYTES } from "./links.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
 import { SLOW_LINK_MS } from "../membership/round_trips.ts";
 

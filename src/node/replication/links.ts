@@ -3,9 +3,6 @@ import type { Update } from "../../store/entry.ts";
 /** The timer input with which flow control reports that its answers have changed. */
 export const LINKS_CHANGED = "flow control";
 
-/** Flow control neither holds back an update of this size, nor limits an entry to less. */
-export const SMALL_BYTES = 4000;
-
 /**
  * What a node asks the flow control of its host. A custom host has none, and sends all messages whole.
  *

@@ -125,6 +125,6 @@ export class Replication {
   }
 
   heartbeatFields(): Partial<Hello> {
-    return { ...this.stateChecksums.tell(), ...this.room.tell() };
+    return { ...this.stateChecksums.heartbeatFields(), ...this.room.tell() };
   }
 }

@@ -113,7 +113,7 @@ export class StateChecksums {
   }
 
   /** Returns the heartbeat fields with the latest checksums, or with the verdict. */
-  tell(): Pick<Hello, "checksum" | "earlierChecksums" | "outvotedAt"> {
+  heartbeatFields(): Pick<Hello, "checksum" | "earlierChecksums" | "outvotedAt"> {
     const { newest, outvotedAt } = this;
     if (newest === undefined) return outvotedAt === undefined ? {} : { outvotedAt };
     const earlier = this.#kept.slice(0, -1);
@@ -305,7 +305,7 @@ export class StateChecksums {
 
   /** Returns the text to hash for the current state. */
   protected stateText(): string {
-    return checksumText(this.node.state.head());
+    return checksumText(this.node.state.summary());
   }
 
   /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */

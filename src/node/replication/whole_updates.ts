@@ -5,12 +5,9 @@ import type { Context } from "../context.ts";
 import type { Entry } from "../../store/entry.ts";
 import { outputBytes, updateBytes } from "../../store/sizes.ts";
 
-/** How fast a quorum on a local network receives and saves an update. */
-export const USUAL_BYTES_PER_MS = 20_000;
-
 /**
- * The same rate on a slow link. A large message travels over TCP and is seldom lost, so the long timeout seldom costs
- * anything.
+ * How fast a quorum on a slow link receives and saves an update. A large message travels over TCP and is seldom lost,
+ * so the long timeout seldom costs anything.
  */
 export const SLOWEST_BYTES_PER_MS = 1000;
 

@@ -87,10 +87,10 @@ export function capacityOf(
     const dataOf = (size: typeof now) => dataBytesIn(resource, size);
     // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is
     // available.
-    const room = Math.max(limit - COST.baseBytes, limit / 2);
+    const available = Math.max(limit - COST.baseBytes, limit / 2);
     const atQuota = COST.baseBytes + dataOf(full);
     // A host below `leastMemory` may never see that load, so only a measurement turns its notice into a warning.
-    const isNear = dataOf(now) >= WARN_FROM * room && atQuota > limit;
+    const isNear = dataOf(now) >= WARN_FROM * available && atQuota > limit;
     const least = resource === "memory" ? COST.leastMemory.bytes + COST.leastMemory.perByte * full.bytes : 0;
     return [report(resource, limit, COST.baseBytes + dataOf(now), Math.max(atQuota, least), isNear)];
   };
@@ -232,13 +232,13 @@ function describeLacks(
 }
 
 /** Describes why the cluster refuses growth, for the log and `doctor`. */
-export function describeNoRoom(lacks: readonly Lack[], isStoreMinor: boolean): { text: string; next: string } {
+export function describeLowSpace(lacks: readonly Lack[], isStoreMinor: boolean): { text: string; next: string } {
   const { text, next } = describeLacks(lacks, [], isStoreMinor ? FIND_USER : null);
   return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
 }
 
 /** Explains the refusal of a write. */
-export function refusalForRoom(
+export function refusalForSpace(
   storeBytes: number,
   lacks: readonly Lack[],
   down: readonly string[],

@@ -25,7 +25,7 @@ const MIN_FREE_BYTES = 1_000_000;
  * its limit.
  */
 const USABLE_HEAP = 0.7;
-/** Room in the heap for the requests of a burst. */
+/** Heap space for the requests of a burst. */
 const REQUEST_BYTES = 32_000_000;
 const USABLE_MEMORY = 0.9;
 /**
@@ -37,7 +37,7 @@ const EXECUTABLE_BYTES = 30_000_000;
 const MEMORY_PER_LIVE_BYTE = 1.8;
 /** The most that new data takes in the heap. Later measurements give back what it has not taken. */
 const HEAP_PER_WEIGHT = 2;
-/** The cache leaves room for the writes between two measurements. */
+/** The cache leaves space for the writes between two measurements. */
 const CACHE_MARGIN_BYTES = 2_000_000;
 /** A node that runs at all can hold a store of this fraction of its limit. */
 const MIN_STORE_SHARE = 1 / 32;
@@ -113,7 +113,7 @@ function ceilingOf(maxLiveBytes: number, limit: number, { liveBytes, weight }: H
   return Math.max(weight + (maxLiveBytes - liveBytes) / HEAP_PER_WEIGHT, MIN_STORE_SHARE * limit);
 }
 
-/** Every sample includes some garbage, so the one that leaves more room is nearer to the truth. */
+/** Every sample includes some garbage, so the one that leaves more space is nearer to the truth. */
 export function betterSample(a: HeapSample, b: HeapSample): HeapSample {
   return a.liveBytes - b.liveBytes < HEAP_PER_WEIGHT * (a.weight - b.weight) ? a : b;
 }

@@ -1,14 +1,13 @@
 import type { TimerName } from "../outbox.ts";
-import { excerptOf, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../../store/limits.ts";
+import { excerptOf, jsonBytes, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../../store/limits.ts";
 import type { Poll } from "../membership/polls.ts";
 import type { Asker } from "../replication/pending_updates.ts";
-import { BRIEF_ID, type PeerReport, type StatusResult, type StoreUsage } from "../../protocol/requests.ts";
+import { BRIEF_ID, hasQuorum, type PeerReport, type StatusResult, type StoreUsage } from "../../protocol/requests.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ServingNode } from "../execution/serving_node.ts";
 import { defaultKeyValue, respond } from "../execution/replies.ts";
-import { briefStatus } from "./brief_status.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -145,7 +144,7 @@ export class Health {
   }
 
   /**
-   * The size of the store, the progress of a transfer, and any shortages.
+   * The size of the store, the progress of a transfer, and what was refused for lack of a resource.
    *
    * @internal
    */
@@ -222,4 +221,40 @@ export class Health {
       ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),
     ];
   }
+}
+
+/** What a packet has left for the members. */
+const MEMBER_BYTES = 560;
+
+/**
+ * Returns the answer to a `BRIEF_ID`. What only the format requires is empty. It has either the members or what
+ * the cluster supports, because both would not fit.
+ */
+export function briefStatus(status: StatusResult, listsMembers: boolean, clockMs?: number): StatusResult {
+  const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
+  const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, takesBatches } = status;
+  const brief = {
+    ...{ result, nodeInstanceNumber, pid, uptimeMs, votes },
+    ...{ mode, master, leaseRemainingMs, leaseWaitMs },
+    ...{ value: null, promisedId: null, acceptedId: null, members: [], peers: [], troubles: [] },
+    ...(rules && { rules }),
+  };
+  if (listsMembers) return { ...brief, members: membersThatFit(status), reachesQuorum: hasQuorum(status) };
+  return {
+    ...brief,
+    ...(usage && { usage: { ...usage, commandBytes: [] } }),
+    ...(machine && { machine: { name: machine.name, version: machine.version, next: machine.next, lacking: [] } }),
+    ...(transfer && { transfer }),
+    ...(takesBatches && { takesBatches }),
+    ...(clockMs !== undefined && Number.isFinite(clockMs) && { clockMs }),
+  };
+}
+
+/** The first member varies, so that a client learns all addresses in the end. */
+function membersThatFit({ members, uptimeMs }: StatusResult): StatusResult["members"] {
+  const first = Math.floor(uptimeMs) % members.length;
+  let bytes = 0;
+  return [...members.slice(first), ...members.slice(0, first)]
+    .map((member) => ({ ...member, memory: null, since: 0 }))
+    .filter((member) => (bytes += jsonBytes(member)) <= MEMBER_BYTES);
 }

@@ -1,14 +1,14 @@
 // Remembers which requests a node has refused for lack of a resource. Reporting only current usage would miss a brief
 // shortage.
 import { setBounded } from "../../common/bounded_map.ts";
-import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 
 /** Longer than the usual interval between two scrapes of the metrics. */
 const RETENTION_MS = 60_000;
 /** Maximum number of reported refusals. The status must fit in a datagram. */
 const MAX_REPORTS = 16;
 
-export interface Refusal extends ShortageReport<ShortageCode> {
+export interface Refusal extends FindingReport<FindingCode> {
   /** Returns whether the shortage has ended, which removes the report before `RETENTION_MS`. */
   readonly isOver?: () => boolean;
 }
@@ -22,7 +22,7 @@ export class RecentRefusals {
     setBounded(this.#latest, `${refusal.code} ${refusal.token}`, [refusal, this.now()], MAX_REPORTS);
   }
 
-  list(): ShortageReport[] {
+  list(): FindingReport[] {
     for (const [key, [{ isOver }, atMs]] of this.#latest) {
       if (this.now() - atMs > RETENTION_MS || isOver?.()) this.#latest.delete(key);
     }

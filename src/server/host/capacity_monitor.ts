@@ -1,6 +1,6 @@
 import type { CapacityReport, StatusResult } from "../../protocol/requests.ts";
 import { capacityOf, type HostLimits } from "../../node/status/capacity.ts";
-import { shortageFindings } from "../../node/status/shortages.ts";
+import { statusFindings } from "../../node/status/findings.ts";
 import type { NodeEvent } from "./log.ts";
 
 /** How long the host's limits are cached. Anyone can ask for the status at any rate. */
@@ -48,7 +48,7 @@ export class CapacityMonitor {
     const nowMs = this.now();
     const { name, volatileFileSystem } = this;
     const host = { capacity: this.report(status), ...(volatileFileSystem && { volatileFileSystem }) };
-    const findings = shortageFindings(name, { ...status, ...host });
+    const findings = statusFindings(name, { ...status, ...host });
     for (const { code, token = "", level, text, next } of findings) {
       const key = `${level} ${code} ${token}`;
       const isNew = code === "no_room"

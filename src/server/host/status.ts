@@ -30,7 +30,7 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   const own = {
     ...status,
     troubles,
-    ...parts.node.membership.identity.succession.tell(),
+    ...parts.node.membership.identity.succession.heartbeatFields(),
     ...(hasTcp && { tcp }),
     ...(capacity.length > 0 && { capacity }),
     ...(volatileFileSystem && { volatileFileSystem }),

@@ -1,10 +1,10 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
-import { type Diagnostic, type DiagnosticCode, type ShortageReport, withoutItems } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, type DiagnosticCode, type FindingReport, withoutItems } from "../../protocol/diagnostic.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { timeAheadNotice } from "../../protocol/time_ahead.ts";
-import { shortageFindings } from "./node_view.ts";
+import { statusFindings } from "./node_view.ts";
 
-export interface NodeFinding extends ShortageReport {
+export interface NodeFinding extends FindingReport {
   /** A `problem` concerns the nodes, a `warning` is a shortage, and a `notice` harms no request yet. */
   readonly level: "problem" | "warning" | "notice";
   /** If `code` is `other`, the code of the diagnostic. */
@@ -45,7 +45,7 @@ export function nodeFindings(name: string, status: StatusResult): NodeFinding[] 
     ],
     ...silent.map((peer) => problem("unreachable", `node ${peer.name} does not answer node ${name}`)),
     ...status.troubles.map(problemOf),
-    ...shortageFindings(name, status).map(({ source: _, ...finding }) => finding),
+    ...statusFindings(name, status).map(({ source: _, ...finding }) => finding),
     ...status.timeAheadMs ? [{ ...timeAheadNotice(status.timeAheadMs), level: "notice" as const }] : [],
     ...(status.credentials?.warnings ?? []).map((one): NodeFinding => ({
       code: "credentials" satisfies ServiceCode,

@@ -2,7 +2,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
-import { isDivergence, isStall, type ShortageReport, stopsRollout } from "../../protocol/diagnostic.ts";
+import { type FindingReport, isDivergence, isStall, stopsRollout } from "../../protocol/diagnostic.ts";
 import { obstacleToUpgrade } from "../../protocol/upgrade_obstacle.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum, publicStatus } from "./findings.ts";
@@ -164,7 +164,7 @@ function awaitsUpgradeOfPeers({ members, peers, troubles }: StatusResult, self: 
   return toUpgrade.length > 0 && 2 * members.filter(({ name }) => running.includes(name)).length > members.length;
 }
 
-function noUsableFile({ refusals }: StatusResult): ShortageReport | undefined {
+function noUsableFile({ refusals }: StatusResult): FindingReport | undefined {
   return refusals?.find(({ code }) => code === "no_usable_file");
 }
 

@@ -15,7 +15,7 @@ import type { Activity, CallType } from "../../protocol/activity.ts";
 export type { NodeState, RecentRefusals };
 export { type Activity, OUTCOMES } from "../../protocol/activity.ts";
 export { SILENT_INTERVALS } from "../../node/status/health.ts";
-export { shortageFindings } from "../../node/status/shortages.ts";
+export { statusFindings } from "../../node/status/findings.ts";
 export type { Target } from "../../node/execution/watch/subscriptions.ts";
 
 type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;

@@ -1,6 +1,6 @@
 // Planted bugs in proposing and in advancing to the next instance.
 import type { Entry } from "../../store/entry.ts";
-import { type Head, MISSING } from "../../store/snapshot.ts";
+import { MISSING, type Summary } from "../../store/snapshot.ts";
 import type { Decision } from "../../protocol/decision.ts";
 import { Decisions } from "../../node/replication/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
@@ -16,7 +16,7 @@ const installsOldSnapshot: Slip = (Base) =>
     override catchUp(from: string, message: SnapshotMessage): void {
       if (message.instanceNumber >= this.instanceNumber) return super.catchUp(from, message);
       this.instanceNumber = message.instanceNumber - 1;
-      const snapshot: Head = { ...message.snapshot, [MISSING]: [] };
+      const snapshot: Summary = { ...message.snapshot, [MISSING]: [] };
       super.catchUp(from, { ...message, snapshot });
     }
   };

@@ -55,8 +55,8 @@ class RetiresEarlyVoter extends Voter {
 
 /** Trusts its state file even when peers have seen a newer state from this node. */
 class DisabledRollbackDetector extends RollbackDetector {
-  override hear(from: string, { recalls, ...hello }: Hello): void {
-    super.hear(from, { ...hello, ...(recalls && { recalls: { ...recalls, progress: null } }) });
+  override heartbeatReceived(from: string, { recalls, ...hello }: Hello): void {
+    super.heartbeatReceived(from, { ...hello, ...(recalls && { recalls: { ...recalls, progress: null } }) });
   }
 }
 

@@ -1,14 +1,13 @@
 // Planted bugs in catching up by slices.
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../protocol/messages.ts";
-import type { PartClasses } from "../world/with_parts.ts";
 import { Donor } from "../../node/replication/transfer/donor.ts";
 import { Stage } from "../../node/replication/transfer/stage.ts";
 import { Transfer } from "../../node/replication/transfer/transfer.ts";
 import type { Cursor } from "../../store/rows/changes.ts";
 import type { Contents } from "../../store/rows/contents.ts";
 import type { Subject } from "../storms/subject.ts";
-import { withParts } from "../world/with_parts.ts";
+import { type PartClasses, withParts } from "../world/with_parts.ts";
 import { type BugDefinition, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
 

@@ -7,7 +7,7 @@ import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Contents } from "../../store/rows/contents.ts";
 import { MAX_ENTRY_BYTES } from "../../store/limits.ts";
-import { type Head, MISSING } from "../../store/snapshot.ts";
+import { MISSING, type Summary } from "../../store/snapshot.ts";
 
 /**
  * How the hosts of a cluster keep their change logs.
@@ -81,7 +81,7 @@ export function wholeStateOf(node: ReplicatedValue): NodeState {
 export function wholeSavedState(saved: NodeState, files: SegmentFiles): NodeState {
   if (saved.log === undefined) return saved;
   const state = withContents(saved, files);
-  const { digest: _, [MISSING]: missing, ...head } = state.snapshot as Head;
+  const { digest: _, [MISSING]: missing, ...head } = state.snapshot as Summary;
   const { rows, leases } = missing as Contents;
   const store = head.store && { store: { ...head.store, leases: leases.list } };
   return { ...state, snapshot: { ...head, machine: rows.list, ...store } };

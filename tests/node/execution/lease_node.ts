@@ -13,8 +13,7 @@ export class LeaseNode {
   readonly state = emptyState();
   readonly env = { now: () => this.nowMs };
   readonly out = { setTimer: (_name: string, delayMs: number) => this.#timerAtMs = this.nowMs + delayMs };
-  readonly heartbeats = { roundTrips: { quorumMs: 1 } };
-  readonly quorumCheck = { hasQuorum: true };
+  readonly membership = { heartbeats: { roundTrips: { quorumMs: 1 } }, quorumCheck: { hasQuorum: true } };
   nowMs = 0;
   instanceNumber = 1;
   /** How often a lease was timed, in all and within one call. */

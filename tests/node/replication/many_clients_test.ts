@@ -116,7 +116,7 @@ Deno.test("a snapshot with a full session table and a slice fits the message siz
     }
   }
   assert(state.sessions.fullness >= 1);
-  assert((jsonBytes(state.head()) + DEFAULT_SIZES.slice + 60_000) * 4 / 3 < MAX_LINE_BYTES);
+  assert((jsonBytes(state.summary()) + DEFAULT_SIZES.slice + 60_000) * 4 / 3 < MAX_LINE_BYTES);
 });
 
 /** Returns a state that keeps one idle session, and admits no more than five sessions or 130 bytes. */

@@ -312,6 +312,6 @@ Deno.test("a burst of checksums does not displace the regular ones from a heartb
     choose(cluster, `${count}`);
     cluster.run(2000);
   }
-  const { earlierChecksums = [], checksum } = cluster.node("A").replication.stateChecksums.tell();
+  const { earlierChecksums = [], checksum } = cluster.node("A").replication.stateChecksums.heartbeatFields();
   assert(checksum!.instanceNumber > 15 + 10 && earlierChecksums.some(([instanceNumber]) => instanceNumber === 15));
 });

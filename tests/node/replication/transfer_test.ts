@@ -93,7 +93,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assert(count.paged < 1.1 * KEYS && count.changed > 3, JSON.stringify(count));
     cluster.crash(name);
     cluster.start(name);
-    assertEquals(cluster.node(name).state.head().digest, cluster.node("A").state.head().digest);
+    assertEquals(cluster.node(name).state.summary().digest, cluster.node("A").state.summary().digest);
   });
 }
 
@@ -300,7 +300,7 @@ Deno.test("a node that keeps trailing stops collecting changes, and starts a cop
 
 Deno.test("a snapshot that names two clusters is ignored", () => {
   const cluster = filled();
-  const snapshot = { ...cluster.node("A").state.head(), clusterId: "other" };
+  const snapshot = { ...cluster.node("A").state.summary(), clusterId: "other" };
   cluster.send("A", "C", { type: "snapshot", instanceNumber: 999, snapshot, lease: "none", answers: null });
   cluster.run(100);
   assertInStep(cluster, "C");

@@ -1,6 +1,6 @@
 // The memory that HTTP connections may take.
 import { shortages } from "../../../src/client/diagnosis/usage.ts";
-import { capacityOf, connectionMemoryOf, refusalForRoom } from "../../../src/node/status/capacity.ts";
+import { capacityOf, connectionMemoryOf, refusalForSpace } from "../../../src/node/status/capacity.ts";
 import { type Admitted, ConnectionLimit } from "../../../src/server/http/connections/connection_limit.ts";
 import { certificateFor, HttpListener } from "../../../src/server/http/connections/listener.ts";
 import { Pool, STALL_MS } from "../../../src/server/http/pool.ts";
@@ -42,7 +42,7 @@ Deno.test("connections get the memory that was added for them, and leave a small
 });
 
 Deno.test("a write that is refused for lack of memory does not blame only the keys", () => {
-  const { next } = refusalForRoom(MB, [{ name: "A", resource: "memory" }], ["C"]);
+  const { next } = refusalForSpace(MB, [{ name: "A", resource: "memory" }], ["C"]);
   assertEquals(next, "add memory, or free what uses it: keys, connections or your own code, or start C");
 });
 

@@ -1,9 +1,9 @@
 // The list of shortages, and the views that show it.
-import type { ShortageCode } from "../../../src/protocol/diagnostic.ts";
+import type { FindingCode } from "../../../src/protocol/diagnostic.ts";
 import type { NodeFinding } from "../../../src/server/http/findings.ts";
 import { CapacityMonitor } from "../../../src/server/host/capacity_monitor.ts";
 import { RecentRefusals } from "../../../src/node/status/recent_refusals.ts";
-import { type Levels, shortageFindings, WRITE_REFUSED } from "../../../src/node/status/shortages.ts";
+import { type Levels, statusFindings, WRITE_REFUSED } from "../../../src/node/status/findings.ts";
 import { MAX_KEYS } from "../../../src/store/limits.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
@@ -12,7 +12,7 @@ import { startWithTokens, TOKEN_A, TOKEN_B } from "./token_cluster.ts";
 
 const USAGE = { bytes: 0, maxBytes: 1000, quota: 1000, keys: 0, leases: 0, leaseBytes: 0, maxLeaseBytes: 1000 };
 const refusal = (code: string, token?: string) => ({
-  code: code as ShortageCode,
+  code: code as FindingCode,
   ...(token && { token }),
   text: code,
   next: "act",
@@ -20,7 +20,7 @@ const refusal = (code: string, token?: string) => ({
 
 Deno.test("each level of the store becomes a finding at its threshold", () => {
   const codesAt = (usage: object, more: Levels = {}) =>
-    shortageFindings("A", { usage: { ...USAGE, ...usage }, ...more }).map(({ code }) => code);
+    statusFindings("A", { usage: { ...USAGE, ...usage }, ...more }).map(({ code }) => code);
   assertEquals(codesAt({ bytes: 899, leaseBytes: 799, keys: 0.9 * MAX_KEYS - 1 }), []);
   assertEquals(codesAt({ bytes: 900, leaseBytes: 800, keys: 0.9 * MAX_KEYS }), [
     "full_store",

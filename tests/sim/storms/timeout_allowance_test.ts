@@ -50,7 +50,7 @@ Deno.test("the cap equals the longest timeout that round-trip samples cause in a
   let longestMs = 0;
   let roundTripMs = 0;
   for (let sampleMs = 0; sampleMs <= 10 * MAX_TIMEOUT_MS; sampleMs++) {
-    node.membership.heartbeats.roundTrips.hear("B", { ...hello, echoMs: node.env.now() - sampleMs });
+    node.membership.heartbeats.roundTrips.sample("B", { ...hello, echoMs: node.env.now() - sampleMs });
     longestMs = Math.max(longestMs, node.resendMs);
     roundTripMs = Math.max(roundTripMs, node.membership.heartbeats.roundTrips.quorumMs);
   }

@@ -8,7 +8,7 @@ import { ChainState } from "../../../src/store/chain_state.ts";
 import type { Draft } from "../../../src/common/draft.ts";
 import type { Entry } from "../../../src/store/entry.ts";
 import { Members } from "../../../src/store/members.ts";
-import { type Head, MISSING } from "../../../src/store/snapshot.ts";
+import { MISSING, type Summary } from "../../../src/store/snapshot.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import type { Machine } from "../../../src/system/storage/atomic_file.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
@@ -42,7 +42,7 @@ export class LoggedHost {
   }
 
   save(): NodeState {
-    return { ...BASE, instanceNumber: this.instanceNumber, acceptor: this.acceptor, snapshot: this.state.head() };
+    return { ...BASE, instanceNumber: this.instanceNumber, acceptor: this.acceptor, snapshot: this.state.summary() };
   }
 
   /** Everything that must survive, including all keys. */
@@ -118,7 +118,7 @@ export class LoggedHost {
     }
     this.transfer.stage = null;
     if (!isAbandoned) {
-      this.state.restore({ ...donor.state.head(), [MISSING]: stage.contents } as Head);
+      this.state.restore({ ...donor.state.summary(), [MISSING]: stage.contents } as Summary);
       this.instanceNumber = donor.instanceNumber;
     }
     await this.commit();

@@ -1,6 +1,6 @@
 // The log of a store that is being fetched takes space for that store, however many changes arrive meanwhile.
 import { Stage } from "../../../src/node/replication/transfer/stage.ts";
-import { type Head, MISSING } from "../../../src/store/snapshot.ts";
+import { MISSING, type Summary } from "../../../src/store/snapshot.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 import { CrashDisk } from "./crash_disk.ts";
@@ -70,7 +70,7 @@ class Transfer {
     host.disk.before = () => void (most = Math.max(most, this.segments));
     while (this.#stage.cursor !== null) await this.slice(changesPerPage, true);
     host.transfer.stage = null;
-    host.state.restore({ ...this.#donor.state.head(), [MISSING]: this.#stage.contents } as Head);
+    host.state.restore({ ...this.#donor.state.summary(), [MISSING]: this.#stage.contents } as Summary);
     host.instanceNumber = this.#donor.instanceNumber;
     await host.commit();
     assertEquals(new LoggedHost(host.disk.afterPowerCut(0)).load(), host.text);

@@ -1,8 +1,8 @@
 import type { Update } from "../../../store/entry.ts";
 import type { UpdateResult } from "../../../store/sessions.ts";
-import type { Context } from "../../../node/context.ts";
 import { callOf, isCommand } from "../call.ts";
 import type { Scheduler } from "../scheduler.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 
 /**
  * Puts updates in the scheduler's order. An entry may be cut after any of them, by its proposer or when it is applied,
@@ -21,7 +21,7 @@ export class EntryOrder {
   #isContended = false;
 
   constructor(
-    private readonly node: Context,
+    private readonly node: RuntimeNode,
     private readonly scheduler: Scheduler,
   ) {}
 

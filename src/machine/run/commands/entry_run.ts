@@ -1,12 +1,10 @@
 import type { CommandRun } from "../../../protocol/messages.ts";
 import type { CommandSource, Speculation } from "./command_source.ts";
-import type { Context } from "../../../node/context.ts";
 import type { Entry, Output, Update } from "../../../store/entry.ts";
 import { MAX_CHANGE_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../../store/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../../store/refusals.ts";
 import { setBounded } from "../../../common/bounded_map.ts";
 import type { Reservation } from "./reservation.ts";
-import type { Room } from "../../../node/replication/room.ts";
 import { BatchOutput } from "./batch_output.ts";
 import { positionsOf } from "../../../store/batch.ts";
 import { Call, callOf, commandsOf, isCommand } from "../call.ts";
@@ -15,10 +13,11 @@ import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
 import { outputBytes, updateBytes } from "../../../store/sizes.ts";
 import { fold, growthBy, type Ran, timelessKey } from "./folding.ts";
 import { withoutLongArgument } from "./long_arguments.ts";
+import type { FreeSpace, RuntimeNode } from "../runtime_node.ts";
 
 export interface RunParts {
-  readonly node: Context;
-  readonly room: Room;
+  readonly node: RuntimeNode;
+  readonly room: FreeSpace;
   readonly scheduler: Scheduler;
   readonly timeLimit: TimeLimit;
   readonly reservation: Reservation;

@@ -22,9 +22,6 @@ import { footprintOf } from "../../../node/replication/footprint.ts";
 import { hasEnded } from "../../timers/timer_rows.ts";
 import type { UpdateResult } from "../../../store/sessions.ts";
 import { outputBytes } from "../../../store/sizes.ts";
-import type { Context } from "../../../node/context.ts";
-import type { Room } from "../../../node/replication/room.ts";
-import { USUAL_BYTES_PER_MS } from "../../../node/replication/whole_updates.ts";
 import { EntryOrder } from "./entry_order.ts";
 import { Reservation } from "./reservation.ts";
 import type { Scheduler } from "../scheduler.ts";
@@ -33,6 +30,8 @@ import type { CommandSource } from "./command_source.ts";
 import { EntryRun, type RunParts } from "./entry_run.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "./invariants.ts";
 import { cutLongArguments } from "./long_arguments.ts";
+import type { FreeSpace, RuntimeNode } from "../runtime_node.ts";
+import { USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. Long enough for an election. */
 const PRIORITY_MS = 10_000;
@@ -53,8 +52,8 @@ export class Execution implements RunParts {
   #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
 
   constructor(
-    readonly node: Context,
-    readonly room: Room,
+    readonly node: RuntimeNode,
+    readonly room: FreeSpace,
     readonly timeLimit: TimeLimit,
     readonly scheduler: Scheduler,
   ) {

@@ -1,13 +1,13 @@
 // Asserts C11 of safety.md at the proposer. Replicas cannot check outputs, and would all apply a wrong one.
 import type { ChainState } from "../../../store/chain_state.ts";
 import type { CommandRun } from "../../../protocol/messages.ts";
-import type { Context } from "../../../node/context.ts";
 import type { Update } from "../../../store/entry.ts";
 import { isCommand } from "../call.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 
 /** `ranIn` is the instance in which the output was computed. */
-export function assertCurrent({ instanceNumber, state }: Context, ranIn: number): void {
+export function assertCurrent({ instanceNumber, state }: RuntimeNode, ranIn: number): void {
   const isCurrent = ranIn === instanceNumber || (ranIn < instanceNumber && state.changedIn < ranIn);
   invariant(isCurrent, "an output is proposed only for the state on which its command ran");
 }
@@ -24,7 +24,7 @@ export function assertNoEffect<T>(state: ChainState, run: () => T): T {
   return result;
 }
 
-export function assertComplete(node: Context, { instanceNumber, updates, outputs }: CommandRun): void {
+export function assertComplete(node: RuntimeNode, { instanceNumber, updates, outputs }: CommandRun): void {
   const needsOutput = (update: Update): boolean =>
     isCommand(update) &&
     (update.timer !== undefined || node.state.sessions.resultOf(update, instanceNumber) === null);

@@ -1,24 +1,23 @@
 // Replicas apply only the output of a command, so an entry can do without its argument.
 import type { Output, Update } from "../../../store/entry.ts";
 import type { CommandRun } from "../../../protocol/messages.ts";
-import type { Context } from "../../../node/context.ts";
-import { SMALL_BYTES } from "../../../node/replication/links.ts";
-import { excerptOf } from "../../../store/limits.ts";
+import { excerptOf, SMALL_BYTES } from "../../../store/limits.ts";
 import { callOf, isCommand } from "../call.ts";
 import { looksBuiltIn } from "../built_ins.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 
 export function withoutLongArgument(update: Update, output: Output): readonly [Update, Output] {
   return [{ ...update, value: excerptOf(update.value ?? "") }, { ...output, isCut: true }];
 }
 
 /** Returns whether the argument may be truncated. Timers and built-in commands stay whole: replicas read their text. */
-export function mayCut({ state: { runner } }: Context, update: Update): boolean {
+export function mayCut({ state: { runner } }: RuntimeNode, update: Update): boolean {
   return runner.program?.cutsLongArguments === true && isCommand(update) &&
     (update.value?.length ?? 0) > SMALL_BYTES && update.timer === undefined && !looksBuiltIn(callOf(update));
 }
 
 /** Returns copies with truncated arguments. `run` is not changed, because a slow command may have to run again. */
-export function cutLongArguments(node: Context, run: CommandRun): Pick<CommandRun, "updates" | "outputs"> {
+export function cutLongArguments(node: RuntimeNode, run: CommandRun): Pick<CommandRun, "updates" | "outputs"> {
   const updates = [...run.updates];
   const outputs = [...run.outputs];
   run.outputs.forEach((output, at) => {

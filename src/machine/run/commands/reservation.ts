@@ -1,10 +1,10 @@
 import type { Entry, Update } from "../../../store/entry.ts";
 import { MAX_COMMAND_WAIT_MS } from "../../../store/limits.ts";
 import { setBounded } from "../../../common/bounded_map.ts";
-import type { Context } from "../../../node/context.ts";
 import { nameHashOf } from "../call_names.ts";
 import { SLOW_MS, tellPeers } from "../time_limit.ts";
 import { callOf, isCommand } from "../call.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 
 /**
  * With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its
@@ -50,7 +50,7 @@ export class Reservation {
   /** How long this node's reserved call took. Its reservation may expire before that call is chosen. */
   #ownMs = 0;
 
-  constructor(private readonly node: Context) {}
+  constructor(private readonly node: RuntimeNode) {}
 
   /** Whether this node has reserved the machine. */
   get isOwn(): boolean {

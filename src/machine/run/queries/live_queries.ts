@@ -4,7 +4,7 @@ import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../store/machine_keys.ts";
 import type { ReadSet } from "./read_set.ts";
 import type { SeenAnswer } from "../../../protocol/requests.ts";
 import { ReadIndex } from "./read_index.ts";
-import type { Context } from "../../../node/context.ts";
+import type { RuntimeNode } from "../runtime_node.ts";
 import type { Queries, QueryRun } from "./queries.ts";
 
 /** Minimum time between two rounds of query runs, so that the changes within it cause only one run of each query. */
@@ -59,7 +59,7 @@ export class LiveQueries {
   #nextRoundAtMs = -Infinity;
 
   constructor(
-    private readonly node: Context,
+    private readonly node: RuntimeNode,
     private readonly queries: Pick<Queries, "add">,
   ) {}
 

@@ -39,7 +39,7 @@ export class Donor {
   /** Sends a snapshot. It has no more keys than the slice does. */
   sendSnapshot(to: string, answers: string | null, slice: Slice | undefined = this.sliceFor(to)): void {
     const { instanceNumber, hasVote, out, state } = this.node;
-    const snapshot = state.head();
+    const snapshot = state.summary();
     const lease = this.node.leaseView();
     const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
     const optional = { ...(hasExpired && { hasVote }), ...(slice && { slice }) };

@@ -86,7 +86,7 @@ export class Stage {
   }
 
   /**
-   * Returns what a node at the instance `since` needs to restore a head; `null` if the result would not have its
+   * Returns what a node at the instance `since` needs to restore a summary; `null` if the result would not have its
    * digest.
    */
   missingFor(digest: Digest, since: number, own: Contents | null): Contents | InstanceChanges[] | null {

@@ -1,28 +1,28 @@
-// A snapshot is only a head: it has a digest in place of the keys and leases. The receiver fetches those
+// A snapshot message has only a summary, with a digest in place of the keys and leases. The receiver fetches those
 // in slices from a peer, the donor, and collects them in a `Stage`. Each request states how far the stage has come, so
-// any member can answer it. The last slice arrives with a new head.
+// any member can answer it. The last slice arrives with a new summary.
 //
-// This part sees such a head before any other part, and holds it back until it can be installed. Membership assumes
+// This part sees such a summary before any other part, and holds it back until it can be installed. Membership assumes
 // that a snapshot takes effect at once.
 //
 // States:
-// - Idle (`#receiving` is null): to receiving when a head arrives that the node would install, but for which it lacks
-//   data.
+// - Idle (`#receiving` is null): to receiving when a summary arrives that the node would install, but for which it
+//   lacks data.
 // - Receiving (`timeouts` is 0): each useful slice triggers the next request.
 // - Retrying: a request has timed out. It is repeated once, and then goes to the members in turn. Another cluster's
-//   head may now displace the transfer. A useful slice leads back to receiving.
-// - Stalled (`STALLED_TIMEOUTS`): as before, but it is reported, and a head that is older than the stage starts it
+//   summary may now displace the transfer. A useful slice leads back to receiving.
+// - Stalled (`STALLED_TIMEOUTS`): as before, but it is reported, and a summary that is older than the stage starts it
 //   anew.
-// The transfer ends when the stage completes a head, or is no longer needed. A wrong digest restarts it with an empty
-// stage.
+// The transfer ends when the stage completes a summary, or is no longer needed. A wrong digest restarts it with an
+// empty stage.
 //
 // Invariants (S12 in safety.md):
-// - The stage takes effect at once, and only if it has reached exactly the head's instance and digest.
+// - The stage takes effect at once, and only if it has reached exactly the summary's instance and digest.
 // - There is at most one transfer, and all its slices are from one cluster.
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Digest } from "../../../store/rows/changes.ts";
 import type { MemberList } from "../../../store/members.ts";
-import { type Head, MISSING } from "../../../store/snapshot.ts";
+import { MISSING, type Summary } from "../../../store/snapshot.ts";
 import type { Context } from "../../context.ts";
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../../protocol/diagnostic.ts";
 import type { Identity } from "../../membership/identity.ts";
@@ -54,13 +54,15 @@ const NOT_TRAILING = { least: Infinity, slices: 0 };
 /** A transfer that is under way. */
 interface Receiving {
   stage: Stage;
-  /** The members in the latest head that the node would have installed, and when that arrived. */
+  /** The members in the latest summary that the node would have installed, and when that arrived. */
   members: MemberList;
   wantedAtMs: number;
   donor: string;
   /** The donor's instance and size in its latest message. */
   target: { readonly instanceNumber: number; readonly size: Digest };
-  /** The `answers` for the final snapshot. The first head may have replied to a request for a seat, or to a probe. */
+  /**
+   * The `answers` for the final snapshot. The first summary may have replied to a request for a seat, or to a probe.
+   */
   answers: string | null;
   progressedAtMs: number;
   waitMs: number;
@@ -92,14 +94,14 @@ export class Transfer {
     return this.#receiving?.stage ?? null;
   }
 
-  /** Returns a member's address according to the head. A node that joins may know only one member otherwise. */
+  /** Returns a member's address according to the summary. A node that joins may know only one member otherwise. */
   addressOf(name: string): string | undefined {
     return this.#receiving?.members.members.find((member) => member.name === name)?.address;
   }
 
   /**
    * Returns whether the message may be sent. While slices arrive, a request for a snapshot would only fetch another
-   * head.
+   * summary.
    */
   allows(message: PeerMessage): boolean {
     return this.#receiving?.timeouts !== 0 || message.type !== "sync" || !!message.decidedId;
@@ -109,7 +111,7 @@ export class Transfer {
   complete(from: string, message: SnapshotMessage): SnapshotMessage | null {
     const { instanceNumber, slice, snapshot, snapshot: { digest, clusterId } } = message;
     if (digest === undefined) return message;
-    // Other parts check the message's cluster ID, not the snapshot's, and would install the head without its keys.
+    // Other parts check the message's cluster ID, not the snapshot's, and would install the summary without its keys.
     if ((message as PeerMessage).clusterId !== clusterId) return null;
     if (!this.#wouldInstall(from, message)) {
       // A node that is looking for its cluster installs only an answer to its own probe. Its transfer still needs the
@@ -130,7 +132,7 @@ export class Transfer {
     const missing = isComplete ? stage.missingFor(digest, node.instanceNumber, own) : null;
     if (missing !== null) {
       this.#end();
-      return { ...message, snapshot: { ...snapshot, [MISSING]: missing } as Head };
+      return { ...message, snapshot: { ...snapshot, [MISSING]: missing } as Summary };
     }
     // Two clusters must not displace each other's transfers.
     if (!isSame && current?.timeouts === 0) return null;

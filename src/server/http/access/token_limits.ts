@@ -1,5 +1,5 @@
 // Refuses the writes by which a token would exceed its limits, or take the others' part of the store's reserves.
-import type { ShortageCode } from "../../../protocol/diagnostic.ts";
+import type { FindingCode } from "../../../protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../common/byte_sizes.ts";
 import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../../../store/limits.ts";
@@ -130,7 +130,7 @@ export class TokenLimits {
     };
   }
 
-  #refuse(code: ShortageCode, token: string, text: string, next: string): never {
+  #refuse(code: FindingCode, token: string, text: string, next: string): never {
     const storedNow = () => this.#ledger?.accounts.get(token)?.stored ?? zeroAmounts();
     const tokens = this.#tokens;
     const before = { ...storedNow() };

@@ -106,7 +106,7 @@ export function convert(
     hasAppliedVote,
     ...(keptVote !== undefined && { keptVote }),
     snapshot: {
-      ...state.head(),
+      ...state.summary(),
       version: PROTOCOL_VERSION,
       ...(runs !== undefined && { runs }),
       digest: contents.digest,
