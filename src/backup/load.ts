@@ -3,9 +3,9 @@ import type { KvStep, PaxosClient, ProposeOutcome } from "../client/client.ts";
 import { MAX_UPDATE_BYTES } from "../store/limits.ts";
 import { stepBytes } from "./item.ts";
 import type { MachineRestore } from "./machine_restore.ts";
-import { type Change, type Plan, type PlanOptions, reconsider, WRITES } from "./plan.ts";
+import { type Change, type Plan, type PlanOptions, replanChanges, WRITES } from "./plan.ts";
 
-export type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
+export type LoadFailure = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
 
 /** Leaves room for the rest of the update. */
 const MAX_ATOMIC_BYTES = MAX_UPDATE_BYTES - 1000;
@@ -44,7 +44,7 @@ export class Loader {
   }
 
   /** Returns why it has stopped early; `null` if it has not. Throws a `ReadError`. */
-  async run(plan: Plan, signal?: AbortSignal): Promise<Unwritten | null> {
+  async run(plan: Plan, signal?: AbortSignal): Promise<LoadFailure | null> {
     const { client, client: { clusterId } } = this;
     for (const batch of needsBatches(plan) ? batchesOf(inSafeOrder(plan)) : [[...plan.select(...WRITES)]]) {
       const failure = signal?.aborted ? INTERRUPTED : await this.#writeTogether(batch);
@@ -57,7 +57,7 @@ export class Loader {
     return opened === undefined || opened.outcome === "chosen" ? null : opened;
   }
 
-  async #writeTogether(changes: readonly Change[]): Promise<Unwritten | null> {
+  async #writeTogether(changes: readonly Change[]): Promise<LoadFailure | null> {
     const { client, listener } = this;
     for (let attempt = 1; changes.length > 0; attempt++) {
       const isGuarded = attempt <= GUARDED_ATTEMPTS;
@@ -66,7 +66,7 @@ export class Loader {
       if (outcome.outcome === "chosen") break;
       if (outcome.outcome === "unknown" || attempt === MAX_ATTEMPTS) return outcome;
       if (!isGuarded && outcome.cause !== "condition") return outcome;
-      const decided = await reconsider(client, changes, { ...this.#call, overwrite: this.#overwrite });
+      const decided = await replanChanges(client, changes, { ...this.#call, overwrite: this.#overwrite });
       for (const change of decided) if (!WRITES.includes(change[0])) listener.settled(change);
       changes = decided.filter(([action]) => WRITES.includes(action));
     }

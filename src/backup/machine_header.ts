@@ -1,16 +1,16 @@
-// The header of a machine's items names the machine, unless a restore has closed it.
-import { headerOf } from "../machine/program.ts";
-import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
-import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine/deploys/layout.ts";
-import type { RunningMachine } from "../store/state_machine.ts";
+// The bookkeeping among the items of a machine: its layout, and its header, which names it unless it is being restored.
 import { tryParse } from "../common/json.ts";
-import type { Backup, Item, Items } from "./item.ts";
+import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine/deploys/layout.ts";
+import { headerOf } from "../machine/program.ts";
+import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
 import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
 import { DROPPED_KEY } from "../machine/timers/timer_rows.ts";
-import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
+import type { RunningMachine } from "../store/state_machine.ts";
+import type { Backup, Item, Items } from "./item.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
-export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
+export function firstMachineItem(source: Pick<Items, "items">): Item | undefined {
   return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
 }
 
@@ -57,4 +57,40 @@ export function layoutProblem(
   if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
   const found = blockerOf(build, version, layout);
   return found?.kind === "mistake" ? `${user} could not use it, because ${found.text}: ${found.next}` : null;
+}
+
+/** This prefix matches both `.index/` and `.indexed/`. */
+const INDEX_ROWS = `${MACHINE_PREFIX}.index`;
+
+/**
+ * Leaves out the index rows of a machine's items, and takes them out of its layout. Some backups have such rows, but
+ * nodes compute their own.
+ */
+export function withoutIndexRows(source: Items): Items {
+  function* items(): Generator<Item, void> {
+    for (const item of source.items()) {
+      if (item.key === LAYOUT_KEY) yield { ...item, value: layoutWithoutIndexRows(item.value) };
+      else if (!item.key.startsWith(INDEX_ROWS)) yield item;
+    }
+  }
+  return { ...(source.lists && { lists: source.lists }), count: items().reduce((count) => count + 1, 0), items };
+}
+
+/**
+ * Removes the steps that fill index rows from a layout, and marks its indexes as having no rows. Any other text stays
+ * as it is, including a damaged one.
+ */
+function layoutWithoutIndexRows(text: string): string {
+  const { indexes, steps, deploy } = Object(tryParse(text));
+  if (!(indexes instanceof Object) || !Array.isArray(steps)) return text;
+  const unfilled = Object.keys(indexes);
+  const otherSteps = steps.filter((step) => step?.kind !== "index");
+  if (unfilled.length === 0 && otherSteps.length === steps.length) return text;
+  return JSON.stringify({
+    indexes,
+    unfilled,
+    steps: otherSteps,
+    ...(unfilled.length > 0 && { derived: true }),
+    deploy,
+  });
 }

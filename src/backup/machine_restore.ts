@@ -13,13 +13,19 @@ import type { StatusResult } from "../protocol/requests.ts";
 import { isClosedBy, parseClosedHeader, parseLayout, versionIn } from "../machine/deploys/layout.ts";
 import { timerOf } from "../machine/timers/timer_calls.ts";
 import { withoutVersion } from "../machine/timers/timer_rows.ts";
-import { withoutIndexRows } from "./index_rows.ts";
+import {
+  headerProblem,
+  isBookkeeping,
+  isTiedToState,
+  layoutProblem,
+  machineOf,
+  withoutIndexRows,
+} from "./machine_header.ts";
 import type { Item, Items } from "./item.ts";
-import { headerProblem, isBookkeeping, isTiedToState, layoutProblem, machineOf } from "./machine_header.ts";
-import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
+import { joinWithStore, orThrow, ReadError, type StoredItem } from "./store_contents.ts";
 import { isWorkKey, type RestoredWork, restoredWork } from "./restored_work.ts";
 
-type Running = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
+type RunningMachineInfo = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
 
 const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
   `use paxos restore with --overwrite --delete. With --prefix ${key}, that leaves other keys alone`;
@@ -33,7 +39,7 @@ export class MachineRestore implements AsyncDisposable {
   staleRows: StoredItem[] = [];
   /** The source as the machine gets it, after `prepare`. */
   work: RestoredWork | undefined;
-  #running: Running = { name: "", version: 0 };
+  #running: RunningMachineInfo = { name: "", version: 0 };
   /** The source's header and layout. */
   #header = "";
   #layout: string | undefined;
@@ -51,7 +57,7 @@ export class MachineRestore implements AsyncDisposable {
   ) {}
 
   /** Throws a `ReadError` unless the running machine can use a source with this first item under the prefix. */
-  check(running: Running, first: Item, layout?: string): void {
+  check(running: RunningMachineInfo, first: Item, layout?: string): void {
     this.#running = running;
     this.#header = first.value;
     this.#layout = layout;
@@ -136,7 +142,7 @@ export class MachineRestore implements AsyncDisposable {
     const mayConvertTimers = this.#header !== this.#formerHeader || isClosedBy(parseLayout(this.#layout).steps, TIMERS);
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
-    for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
+    for await (const [old, item] of joinWithStore(source, this.client, { ...this.call, prefix: key })) {
       const isUnfinishedWork = this.mayReplace(old.key) && !isBookkeeping(old.key);
       if (item === undefined && (isTiedToState(old.key) || isUnfinishedWork)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
@@ -176,7 +182,7 @@ function isFailureWithArgument({ key, value }: Item): boolean {
 function mismatch(
   first: Item,
   layoutText: string | undefined,
-  { name, version: current, file }: Running,
+  { name, version: current, file }: RunningMachineInfo,
 ): string | null {
   const version = file?.version ?? current;
   const saved = machineOf(first);

@@ -8,11 +8,11 @@ import { REFUSALS } from "../store/refusals.ts";
 import { isSameContent, pickAttributes, storedBytes } from "../store/rows/row.ts";
 import { isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
-import { firstOfMachine } from "./machine_header.ts";
+import { firstMachineItem } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
 import { actionOf, isRunnable } from "./restored_work.ts";
 import { Spool } from "./spool.ts";
-import { commonPrefix, describeStore, lookUp, pairedWith, type StoredItem } from "./store_contents.ts";
+import { commonPrefix, describeStore, joinWithStore, lookUp, type StoredItem } from "./store_contents.ts";
 
 /**
  * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the
@@ -110,7 +110,7 @@ export async function planWrites(
   let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix);
   const status = await describeStore(client, first, options);
   let { usage, machine } = status;
-  const header = machine && firstOfMachine(source);
+  const header = machine && firstMachineItem(source);
   if (machine && header && restore) {
     const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
     restore.check(machine, header, layout);
@@ -147,7 +147,7 @@ export async function planWrites(
   const prefix = deletePrefix ?? commonPrefix(lists);
   if (prefix !== undefined) {
     const storedLists = new StoredLists(lists);
-    for await (const [old, item] of pairedWith(source, client, { ...options, prefix }, onProgress)) {
+    for await (const [old, item] of joinWithStore(source, client, { ...options, prefix }, onProgress)) {
       const isCovered = deletePrefix !== undefined || storedLists.add(old.key, item !== undefined);
       if (item !== undefined || !isCovered) continue;
       if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
@@ -184,7 +184,7 @@ function actionForMissing(old: StoredItem | undefined): Action {
 }
 
 /** Decides again on changes whose conditions have failed. Throws a `ReadError`. */
-export async function reconsider(
+export async function replanChanges(
   client: PaxosClient,
   changes: readonly Change[],
   { overwrite, deletePrefix: _, ...options }: PlanOptions,

@@ -12,7 +12,7 @@ import { ALL_TIMERS, KEPT_PREFIX, RECURRING_PREFIX } from "../machine/timers/tim
 import { FAILED_PREFIX, TIMER_PREFIX } from "../store/machine_keys.ts";
 import { roughly } from "../protocol/time_ahead.ts";
 import type { Item, Items } from "./item.ts";
-import { OldClock } from "./old_clock.ts";
+import { ClockCorrection } from "./clock_correction.ts";
 import { Spool } from "./spool.ts";
 
 export interface WorkOptions {
@@ -50,7 +50,7 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
     const action = actionOf(item);
     return action && underClaim(action, claims.get(action.id));
   };
-  const clock = new OldClock(now);
+  const clock = new ClockCorrection(now);
   const counts = new Map<string, ActionCounts>();
   const nextRuns: Item[] = [];
   for (const item of source.items()) {
@@ -97,7 +97,7 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
 function rewrite(
   item: Item,
   action: Action | null,
-  clock: OldClock,
+  clock: ClockCorrection,
   holdActions: boolean,
   add: (item: Item) => void,
 ): void {

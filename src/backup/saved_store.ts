@@ -7,11 +7,10 @@ import { createRow, pickContent } from "../store/rows/row.ts";
 import { revisionAt, type Row } from "../store/steps.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import { readIfArchive } from "./archive/reader.ts";
-import { withoutIndexRows } from "./index_rows.ts";
+import { firstMachineItem, headerProblem, layoutProblem, machineOf, withoutIndexRows } from "./machine_header.ts";
 import { decodeChunks, fileInput } from "./input.ts";
 import type { Backup, Origin } from "./item.ts";
 import { JsonScanner } from "../system/config/json_scanner.ts";
-import { firstOfMachine, headerProblem, layoutProblem, machineOf } from "./machine_header.ts";
 import { readBackup } from "./reader.ts";
 import { type RestoredWork, restoredWork } from "./restored_work.ts";
 
@@ -55,7 +54,7 @@ export function readSavedStore(
 }
 
 function mismatch(backup: Backup, { name, version }: RunningMachine, model: DataModel): string | null {
-  const first = firstOfMachine(backup);
+  const first = firstMachineItem(backup);
   const saved = machineOf(first);
   const problem = headerProblem(backup.origin, first);
   if (problem !== null) return problem;

@@ -65,11 +65,11 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
     if (this.#runs.length === 0 || compareKeys(records[0]![0], this.#lastKey) < 0) this.#runs.push([]);
     for (let index = 0; index < records.length;) {
       const block: (Record | Reference)[] = [];
-      for (let room = blockWeight; room > 0 && index < records.length; index++) {
+      for (let weightLeft = blockWeight; weightLeft > 0 && index < records.length; index++) {
         const record = records[index]!;
         const weight = weightOf(records[index]!);
         block.push(weight > blockWeight ? { 0: record[0], block: this.#append(record) } : record);
-        room -= weight;
+        weightLeft -= weight;
       }
       this.#runs.at(-1)!.push(this.#append(block));
     }

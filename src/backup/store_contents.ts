@@ -70,6 +70,15 @@ export async function describeStore(
   if (found !== null) return found;
   // If the node has stopped or paused, a read outlasts that and finds one that answers.
   node = orThrow(await client.kv.get(client.probeKey, { ...options, keysOnly: true })).node;
+  return await statusOrThrow(client, node, options);
+}
+
+/** Asks a node that has just answered a read. Throws a `ReadError`. */
+export async function statusOrThrow(
+  client: PaxosClient,
+  node: string,
+  options: Parameters<PaxosClient["status"]>[1],
+): Promise<StatusResult> {
   const status = await client.status(node, options);
   if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
   return status;
@@ -126,7 +135,7 @@ export class KeyLookup {
 }
 
 /** Yields each stored item with the prefix, and the source's item of the same key. */
-export async function* pairedWith(
+export async function* joinWithStore(
   source: Items,
   client: PaxosClient,
   options: CallOptions & { readonly prefix: string },

@@ -2,7 +2,7 @@ import { escapeForTerminal } from "../system/platform/escape.ts";
 import { timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
-import { asTyped } from "./shared/self.ts";
+import { withProgramName } from "./shared/self.ts";
 
 export const create: Command = command({
   name: "create",
@@ -37,7 +37,7 @@ export const create: Command = command({
     const { reason } = result;
     if (json) terminal.print(JSON.stringify({ outcome, cluster_id: null, reason }));
     else {terminal.note(
-        escapeForTerminal(asTyped(`error: the cluster does not serve: ${reason}; see \`paxos doctor\``)),
+        escapeForTerminal(withProgramName(`error: the cluster does not serve: ${reason}; see \`paxos doctor\``)),
       );}
     return outcome === "refused" ? EXIT.no : EXIT.unknown;
   });

@@ -2,13 +2,12 @@ import type { GetOutcome } from "../client/client.ts";
 import { ALL_VALUES } from "../store/limits.ts";
 import { failedQueryToJson } from "../server/http/json.ts";
 import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
-import { TIMEOUT, withClient } from "./shared/cluster.ts";
+import { reportFailedRead, TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";
 import { hintIfMachine, hintKey, hintPrefix } from "./shared/hints.ts";
 import { keyField, textField } from "./shared/listing.ts";
-import { reportFailedRead } from "./shared/requests.ts";
-import { asTyped } from "./shared/self.ts";
+import { withProgramName } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { fromJson } from "../common/json.ts";
 import { nextPageCall } from "../machine/run/call.ts";
@@ -45,15 +44,15 @@ export const get: Command = command({
   const { NODE: node, key, local, all, json } = given;
   refuseSeveral({ "--key": key, "--all": all });
   const waitMs = timeoutMs(given.timeout);
-  return await withClient(terminal, given, async (client, { explained }) => {
+  return await withClient(terminal, given, async (client, { explainIfSlow }) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
-    let found = await explained(client.getOrQuery(options)).catch(hintKey("get", node, given.key));
+    let found = await explainIfSlow(client.getOrQuery(options)).catch(hintKey("get", node, given.key));
     for (let call = key ?? null; found.outcome === "value";) {
       call = nextPageCall("query", call, found.value);
       if (call === null) break;
       if (!terminal.print(json ? toJson(found) : found.value!)) return EXIT.unknown;
-      found = await explained(client.getOrQuery({ ...options, key: call }));
+      found = await explainIfSlow(client.getOrQuery({ ...options, key: call }));
     }
     if (found.outcome !== "value") {
       const code = reportFailedRead(found, terminal);
@@ -67,7 +66,7 @@ export const get: Command = command({
       const listing = await client.kv.list("", { node: found.node, local: true, keysOnly: true, timeoutMs: NOTE_MS });
       const count = listing.outcome === "value" ? listing.entries.filter(({ text }) => text === null).length : 0;
       if (count > 0) {
-        terminal.note(asTyped(`left out ${counted(count, "binary value")}; to see all keys: paxos kv list`));
+        terminal.note(withProgramName(`left out ${counted(count, "binary value")}; to see all keys: paxos kv list`));
       }
       return code;
     }

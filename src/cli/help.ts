@@ -11,7 +11,7 @@ import {
   VERBS,
 } from "./shared/command.ts";
 import { KV_SYNONYMS, suggestSynonym } from "./shared/hints.ts";
-import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
+import { ENVIRONMENT_VARIABLES, withProgramName } from "./shared/self.ts";
 import { optionsOf } from "./shared/arguments.ts";
 
 const COLUMNS = 88;
@@ -59,7 +59,10 @@ export function helpFor(commands: CommandRegistry): Command {
 }
 
 /** `typed` replaces `paxos` with the command that starts this installation. */
-export async function commandHelp(command: Command, typed: (text: string) => string = asTyped): Promise<string> {
+export async function commandHelp(
+  command: Command,
+  typed: (text: string) => string = withProgramName,
+): Promise<string> {
   const { usage, summary, help = [], tables = {}, examples = {} } = command;
   const others = (word: string): string => word in VERBS ? ` (also: ${VERBS[word]!.join(", ")})` : "";
   return [
@@ -78,11 +81,14 @@ export async function commandHelp(command: Command, typed: (text: string) => str
 
 /** What `paxos` prints without arguments: only what a newcomer needs. */
 export function shortHelp(): string {
-  const rest = asTyped("`paxos help` lists all commands, and `paxos help COMMAND` explains one.");
-  return [asTyped(INTRODUCTION), ...exampleSection("Try it:", FIRST_STEPS, asTyped), rest].join("\n\n");
+  const rest = withProgramName("`paxos help` lists all commands, and `paxos help COMMAND` explains one.");
+  return [withProgramName(INTRODUCTION), ...exampleSection("Try it:", FIRST_STEPS, withProgramName), rest].join("\n\n");
 }
 
-export function generalHelp(commands: readonly ListedCommand[], typed: (text: string) => string = asTyped): string {
+export function generalHelp(
+  commands: readonly ListedCommand[],
+  typed: (text: string) => string = withProgramName,
+): string {
   const width = Math.max(...commands.map(({ name }) => name.length));
   return [
     typed(INTRODUCTION),
@@ -106,7 +112,11 @@ export function generalHelp(commands: readonly ListedCommand[], typed: (text: st
   ].join("\n\n");
 }
 
-function exampleSection(title: string, examples: Readonly<Record<string, string>>, typed: typeof asTyped): string[] {
+function exampleSection(
+  title: string,
+  examples: Readonly<Record<string, string>>,
+  typed: typeof withProgramName,
+): string[] {
   return section(title, Object.entries(examples).map(([line, text]) => [typed(line), typed(text)]));
 }
 

@@ -14,7 +14,7 @@ import { absentAsNull } from "../system/storage/atomic_file.ts";
 import { statePath } from "../system/storage/state_store.ts";
 import { type Command, command, EXIT } from "./shared/command.ts";
 import { replaceFile } from "./shared/replace_file.ts";
-import { asTyped } from "./shared/self.ts";
+import { withProgramName } from "./shared/self.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
@@ -110,10 +110,10 @@ export const init: Command = command({
   const hidden = ["PAXOS_NODES", "PAXOS_URLS"].filter((name) => terminal.env(name)).join(" and ");
   if (hidden) terminal.note(`warning: commands in this directory now use ${FILE} instead of ${hidden}`);
   const [first] = nodes.keys();
-  terminal.print(asTyped(`wrote ${FILE}: give it to all nodes, then start each of them: paxos serve ${first}`));
+  terminal.print(withProgramName(`wrote ${FILE}: give it to all nodes, then start each of them: paxos serve ${first}`));
   const isOneHost = !isReachable || new Set(nodes.values().map(({ host }) => host)).size === 1;
   if (!isOneHost && !given["wait-for-all"]) {
-    terminal.print(asTyped("when all of them run, create the cluster: paxos create"));
+    terminal.print(withProgramName("when all of them run, create the cluster: paxos create"));
   }
   return EXIT.done;
 });

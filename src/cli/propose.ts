@@ -4,12 +4,19 @@ import { outcomeToJson, withKind } from "../server/http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../store/limits.ts";
 import { UsageError } from "../system/platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled, refuseSeveral } from "./shared/arguments.ts";
-import { withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
+import {
+  awaitWrite,
+  failureText,
+  readInput,
+  withClient,
+  WRITE_EXIT,
+  WRITE_TIMEOUT,
+  writeTimeout,
+} from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { escapeLine } from "../system/platform/escape.ts";
 import { within } from "../system/platform/within.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
-import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { nextPageCall } from "../machine/run/call.ts";
 import { idempotencyOptions } from "../client/calls/writes.ts";
@@ -78,7 +85,7 @@ export const propose: Command = command({
     throw new UsageError("--no-wait takes only NODE, VALUE and --config, because it does not report an outcome");
   }
   if (given["no-wait"] && node === undefined) throw new UsageError("--no-wait needs both NODE and VALUE");
-  return await withClient(terminal, given, async (client, { explained }) => {
+  return await withClient(terminal, given, async (client, { explainIfSlow }) => {
     if (isValueAlone && node === undefined && !given.literal && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
     }
@@ -99,7 +106,7 @@ export const propose: Command = command({
       const proposing = client.propose(sent, { ...options, ...once }).catch(
         hintKey(value === null ? "del" : "put", node, given.key),
       );
-      const outcome = await awaitWrite(explained(proposing));
+      const outcome = await awaitWrite(explainIfSlow(proposing));
       if (value === null) hintPrefix("del", key, terminal);
       if (given.json) terminal.print(JSON.stringify(outcomeToJson(sent, mayBeCommand ? withKind(outcome) : outcome)));
       else terminal.print(escapeLine(outcomeText(sent, outcome), terminal.isInteractive));

@@ -1,13 +1,20 @@
 import type { QuotaOutcome } from "../client/client.ts";
 import { formatBytes } from "../common/byte_sizes.ts";
 import { parseQuota } from "./shared/arguments.ts";
-import { callOf, TIMEOUT, withClient } from "./shared/cluster.ts";
+import {
+  awaitWrite,
+  callOf,
+  failureText,
+  reportFailedRead,
+  TIMEOUT,
+  withClient,
+  WRITE_EXIT,
+} from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
-import { awaitWrite, failureText, reportFailedRead, WRITE_EXIT } from "./shared/requests.ts";
 import { answersOf, askNodes } from "../client/diagnosis/reports.ts";
-import { asTyped } from "./shared/self.ts";
+import { withProgramName } from "./shared/self.ts";
 import { shortages } from "../client/diagnosis/usage.ts";
 
 const STATUS_MS = 600;
@@ -29,16 +36,16 @@ export const quota: Command = command({
 }, (given, terminal) => {
   const bytes = given.SIZE === undefined ? null : parseQuota(given.SIZE);
   const options = callOf(given);
-  const display = (text: string) => escapeForTerminal(asTyped(text));
-  return withClient(terminal, given, async (client, { explained }) => {
+  const display = (text: string) => escapeForTerminal(withProgramName(text));
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
     if (bytes === null) {
-      const found = await explained(client.quota(options));
+      const found = await explainIfSlow(client.quota(options));
       if (found.outcome !== "value") return reportFailedRead(found, terminal);
       if (given.json) terminal.print(JSON.stringify({ ...usageToJson(found), node: found.node, reason: null }));
       else terminal.print(describe(found));
       return EXIT.done;
     }
-    const outcome = await awaitWrite(explained(client.setQuota(bytes, options)));
+    const outcome = await awaitWrite(explainIfSlow(client.setQuota(bytes, options)));
     const found = outcome.outcome === "chosen" ? await client.quota(options) : null;
     const usage = found?.outcome === "value" ? found : null;
     if (given.json) {
@@ -47,7 +54,7 @@ export const quota: Command = command({
         : [null, outcome.reason];
       const fields = { outcome: outcome.outcome, instance_number, ...usageToJson(usage), node: outcome.node, reason };
       terminal.print(JSON.stringify(fields));
-    } else if (outcome.outcome !== "chosen") terminal.print(asTyped(failureText(outcome)));
+    } else if (outcome.outcome !== "chosen") terminal.print(withProgramName(failureText(outcome)));
     else terminal.print(usage?.maxBytes === bytes ? describe(usage) : `quota: ${formatBytes(bytes)}`);
     if (usage !== null && usage.bytes > usage.maxBytes) {
       terminal.note(

@@ -17,7 +17,7 @@ import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { commandLine } from "../client/diagnosis/findings.ts";
 import { answersOf, askNodes } from "../client/diagnosis/reports.ts";
-import { asTyped } from "./shared/self.ts";
+import { withProgramName } from "./shared/self.ts";
 import { checkProject, projectOf } from "../server/host/project_file.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
 import { isFile } from "./shared/hints.ts";
@@ -138,7 +138,7 @@ export const recover: Command = command(
       const kept = installState(state, files, segmentsOf(survivor, progress.report));
       progress.clear();
       for (const path of kept) print(`kept the old state as ${path}`);
-      const serve = (node: string) => asTyped(commandLine(`serve ${node}`, { config, "state-dir": directory }));
+      const serve = (node: string) => withProgramName(commandLine(`serve ${node}`, { config, "state-dir": directory }));
       print(
         `node ${name} is now the only member of a new cluster, which continues at instance ${state.instanceNumber}`,
       );
@@ -150,7 +150,9 @@ export const recover: Command = command(
       if (others.length === 0) return EXIT.done;
       const file = statePath(stateDir, cluster, "NODE");
       print(`a node that still has its old ${file} cannot join: stop it, unless it exits within five seconds`);
-      print(asTyped("see with `paxos status` whether that file was newer, rename it, and start the node again"));
+      print(
+        withProgramName("see with `paxos status` whether that file was newer, rename it, and start the node again"),
+      );
       return EXIT.done;
     }),
 );

@@ -1,11 +1,10 @@
 import type { PaxosClient } from "../client/client.ts";
 import { timeoutMs } from "./shared/arguments.ts";
-import { TIMEOUT, withClient } from "./shared/cluster.ts";
+import { failureText, TIMEOUT, withClient, WRITE_EXIT } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { answersOf, askNodes, membersOf } from "../client/diagnosis/reports.ts";
 import { pollUntil } from "./shared/poll.ts";
-import { failureText, WRITE_EXIT } from "./shared/requests.ts";
 
 const POLL_MS = 50;
 const STATUS_TIMEOUT_MS = 500;
@@ -34,8 +33,8 @@ export const remove: Command = command({
   terminal.note(
     escapeForTerminal(`note: disable the service of ${name} on its host first, or it will be started again`),
   );
-  return await withClient(terminal, config, async (client, { explained }) => {
-    const outcome = await explained(client.remove(name, { timeoutMs: waitMs, force }));
+  return await withClient(terminal, config, async (client, { explainIfSlow }) => {
+    const outcome = await explainIfSlow(client.remove(name, { timeoutMs: waitMs, force }));
     const report = (code: number, text: string): number => {
       const [instance_number, reason] = outcome.outcome === "chosen"
         ? [outcome.instanceNumber, null]

@@ -2,7 +2,7 @@ import { isNamed, ReportedError, UsageError } from "../system/platform/errors.ts
 import { beforeDashes, type Command, EXIT, select } from "./shared/command.ts";
 import { COMMANDS } from "./commands.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
-import { asTyped } from "./shared/self.ts";
+import { withProgramName } from "./shared/self.ts";
 import { flushNotes, systemTerminal, type Terminal } from "./shared/terminal.ts";
 import { SurplusArgument, UnknownOption } from "./shared/arguments.ts";
 
@@ -66,9 +66,9 @@ function reportError(error: unknown, command: Command | null, terminal: Terminal
   if (error instanceof ReportedError) {
     // Only a `UserFileError` has several lines. In any other error, a newline comes from the input and must be escaped.
     const [reason, ...source] = isNamed(error, "UserFileError") ? error.message.split("\n") : [error.message];
-    for (const line of [asTyped(`error: ${reason}`), ...source]) terminal.note(escapeForTerminal(line));
+    for (const line of [withProgramName(`error: ${reason}`), ...source]) terminal.note(escapeForTerminal(line));
     if (error instanceof UsageError) {
-      terminal.note(asTyped(`usage: paxos ${command?.usage ?? "<COMMAND> [ARGUMENTS]"}`));
+      terminal.note(withProgramName(`usage: paxos ${command?.usage ?? "<COMMAND> [ARGUMENTS]"}`));
     }
     return error.exitCode;
   }

@@ -18,8 +18,8 @@ import { colours, escapeForTerminal } from "../system/platform/escape.ts";
 import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
-import { textField } from "./shared/listing.ts";
-import { asTyped } from "./shared/self.ts";
+import { formatTable, textField } from "./shared/listing.ts";
+import { withProgramName } from "./shared/self.ts";
 
 export const STATUS_TIMEOUT = {
   "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",
@@ -69,7 +69,7 @@ export const status: Command = command({
     const isHealthy = findings.every(isAboutSpace);
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
     const print = (text: string, paint = (text: string) => text) => {
-      const line = paint(escapeForTerminal(asTyped(text)));
+      const line = paint(escapeForTerminal(withProgramName(text)));
       if (given.json) terminal.note(line);
       else terminal.print(line);
     };
@@ -136,8 +136,7 @@ function table(reports: readonly NodeReport[], areNamed: boolean, isTerminal: bo
       return [name, members.length > 0 && !members.includes(name) ? "not a member" : "unreachable"];
     }),
   ];
-  const widths = HEADER.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  return rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  ").trimEnd());
+  return formatTable(rows, Infinity).split("\n");
 }
 
 function cells(answer: Answer, isTerminal: boolean): string[] {

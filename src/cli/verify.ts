@@ -1,7 +1,7 @@
 import { isDatabase, notAnArchive } from "../backup/archive/database.ts";
 import { exportFormat, readAs } from "../backup/import/formats.ts";
 import { type Backup, quotaFor } from "../backup/item.ts";
-import { firstOfMachine, headerProblem, machineOf } from "../backup/machine_header.ts";
+import { firstMachineItem, headerProblem, machineOf } from "../backup/machine_header.ts";
 import { sizeOf } from "../backup/plan.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
@@ -62,7 +62,7 @@ export const verify: Command = command({
   print(`holds: ${counted(backup.count, "value")}, ${bytes} bytes in a store`);
   const part = prefix ? `the prefix ${prefix}` : "the whole store";
   print(`from: ${peer ?? `${part} of cluster ${cluster} at instance ${instance}`}`);
-  const machine = backup.origin.backup_machine && machineOf(firstOfMachine(backup));
+  const machine = backup.origin.backup_machine && machineOf(firstMachineItem(backup));
   if (machine) print(`state machine: version ${machine.version} of ${machine.name}`);
   if (bytes > DEFAULT_QUOTA_BYTES) print(`needs: more than the default quota, such as ${quotaFor(bytes) / 1e6} MB`);
   print("checked: the syntax to the end of the file, every key and value, and the limits of any store");
@@ -81,7 +81,7 @@ function checkedStoreBytes(backup: Backup): number {
     problem ??= itemTooLarge(item);
   }
   if (bytes > MAX_QUOTA_BYTES) problem ??= REFUSALS.valuesFull(bytes, MAX_QUOTA_BYTES).text;
-  problem ??= headerProblem(backup.origin, firstOfMachine(backup));
+  problem ??= headerProblem(backup.origin, firstMachineItem(backup));
   if (problem !== null) throw new ConfigurationError(`No cluster can restore all of ${backup.source}: ${problem}.`);
   return bytes;
 }

@@ -61,8 +61,7 @@ import type { PaxosClient } from "../client/client.ts";
 import { drain, routerOf } from "../client/calls/drain.ts";
 import { withoutValues } from "../server/host/without_values.ts";
 import { Counts } from "../server/http/counts.ts";
-import { monitoringOf } from "./monitoring.ts";
-import { catchingErrors, openLocalClient, untilIndexed, untilReady } from "./own_node.ts";
+import { monitoringOf, openLocalClient, untilIndexed, untilReady, withoutThrowing } from "./own_node.ts";
 import { checkOptions, type ClusterDescription, type MachineInstance, type RunOptions } from "./run_options.ts";
 
 export { load } from "./load.ts";
@@ -157,7 +156,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   checkOptions(options);
   const { temporary: isTemporary = false, master = false, guardQueries = true } = options;
-  const log = catchingErrors(options.log);
+  const log = withoutThrowing(options.log);
   const configuration = configurationOf(options);
   const names = [...configuration.nodes.keys()];
   const name = options.name ?? (names.length === 1 ? names[0] : undefined);

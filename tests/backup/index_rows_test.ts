@@ -1,4 +1,4 @@
-import { withoutIndexRows } from "../../src/backup/index_rows.ts";
+import { withoutIndexRows } from "../../src/backup/machine_header.ts";
 import { assertEquals } from "../assert.ts";
 
 const LAYOUT = "_machine/.layout";

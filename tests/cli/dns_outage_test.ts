@@ -1,6 +1,6 @@
 // Commands that start while DNS is down, as at boot.
 import type { Connection } from "../../src/cli/shared/command.ts";
-import { withLastingClient } from "../../src/cli/shared/outages.ts";
+import { withLongRunningClient } from "../../src/cli/shared/outages.ts";
 import { platform } from "../../src/system/platform/platform.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -53,7 +53,9 @@ systemTest("commands that run until they are stopped wait for DNS, and the other
   await Promise.all(limited.map((line) => assertFails(paxos(line.split(" "), newTerminal()))));
 
   const stop = new AbortController();
-  const stopped = withLastingClient(newTerminal(), {} as Connection, () => Promise.resolve(9), { signal: stop.signal });
+  const stopped = withLongRunningClient(newTerminal(), {} as Connection, () => Promise.resolve(9), {
+    signal: stop.signal,
+  });
   stop.abort();
   assertEquals(await stopped, 0);
 

@@ -1,4 +1,4 @@
-import { blame, type Miss } from "../../src/cli/exercise/blame.ts";
+import { blame, type MissedGoal } from "../../src/cli/exercise/blame.ts";
 import { type Answer, loadAnswers, partsOf } from "../../src/cli/exercise/files.ts";
 import { compose, type PartName, WITH_LEASE } from "../../src/learn/exercises/parts.ts";
 import { planOf } from "../../src/learn/exercises/plan.ts";
@@ -20,7 +20,7 @@ function simulate(answers: readonly Answer[]): Simulation {
 }
 
 /** Stands in for grading alone: an answer misses a goal if it throws in one run, or if it is among `flawed`. */
-function missIf(...flawed: PartName[]): (answer: Answer) => Miss | undefined {
+function missIf(...flawed: PartName[]): (answer: Answer) => MissedGoal | undefined {
   return (answer) => {
     const run = simulate([answer]);
     if (run.thrown === null && !flawed.includes(answer.exercise.name)) return undefined;
@@ -31,7 +31,7 @@ function missIf(...flawed: PartName[]): (answer: Answer) => Miss | undefined {
 /** Returns the message for what a node throws if three answers have these edits. */
 async function messageFor(
   edits: Partial<Record<PartName, Edit[]>>,
-  missOf: (answer: Answer) => Miss | undefined,
+  missOf: (answer: Answer) => MissedGoal | undefined,
 ): Promise<string> {
   using folder = new Folder();
   for (const name of ["acceptor", "resolution", "lease"] as const) {

@@ -2,7 +2,7 @@
 import { fromFileUrl } from "@std/path";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
-import { droppedFromCall } from "../../src/cli/sim/dropped_fields.ts";
+import { droppedFromCall } from "../../src/cli/sim/deploy_check.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { loadDeployed } from "../../src/cli/sim/migrations.ts";
 import {

@@ -3,7 +3,7 @@ import type { PaxosClient } from "../../client/client.ts";
 import { BRIEF_STATUS } from "../../protocol/requests.ts";
 import type { RunningMachine } from "../../store/state_machine.ts";
 import { revisionAt } from "../../store/steps.ts";
-import { orThrow, ReadError } from "../store_contents.ts";
+import { orThrow, statusOrThrow } from "../store_contents.ts";
 
 /** The estimate of the nodes' time varies with the delay of their answers. Only a larger step is a jump. */
 const JITTER_MS = 10_000;
@@ -54,7 +54,7 @@ export class ArchiveClock {
 }
 
 /** The last revision of the cluster at some time, and the node that has said so. */
-export interface Head {
+export interface ClusterPosition {
   readonly revision: number;
   readonly time: number;
   readonly node: string;
@@ -67,13 +67,12 @@ export class ClusterProbe {
   constructor(private readonly client: PaxosClient, private readonly clock: ArchiveClock) {}
 
   /** Makes a linearizable read. Throws a `ReadError`. */
-  async ask(): Promise<Head> {
+  async ask(): Promise<ClusterPosition> {
     const { client, clock } = this;
     const beganMs = clock.monotonic();
     const { node, nodeInstanceNumber } = orThrow(await client.kv.get(client.probeKey, { keysOnly: true }));
     const askedMs = clock.monotonic();
-    const status = await client.status(node, BRIEF_STATUS);
-    if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
+    const status = await statusOrThrow(client, node, BRIEF_STATUS);
     clock.setNodesTime(status.clockMs!, askedMs);
     this.quota = status.usage!.maxBytes;
     this.machine = status.machine;

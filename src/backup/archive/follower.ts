@@ -12,7 +12,7 @@ import { namesHolder, outlivesLease } from "../holders.ts";
 import type { OnProgress } from "../item.ts";
 import { type Failure, ReadError } from "../store_contents.ts";
 import { copyStore, InconsistentCopy } from "../store_copy.ts";
-import { ArchiveClock, ClusterProbe, type Head } from "./cluster_probe.ts";
+import { ArchiveClock, type ClusterPosition, ClusterProbe } from "./cluster_probe.ts";
 import type { Version } from "./format.ts";
 import { describePoint, endOf } from "./points.ts";
 import type { ArchiveWriter, Stamp } from "./writer.ts";
@@ -57,8 +57,8 @@ export class Follower {
   /** The changes up to the cursor that are not in the archive yet, in the order of their arrival. */
   #waiting: { readonly time: number; readonly changes: readonly KeyChange[] }[] = [];
   #waitingBytes = 0;
-  /** The oldest head that the cursor has not reached. */
-  #goal: Head | null = null;
+  /** The oldest position of the cluster that the cursor has not reached. */
+  #goal: ClusterPosition | null = null;
   #completeAt = 0;
   /** Why the cursor cannot go on. */
   #interruption: Interruption | null = null;
@@ -102,33 +102,33 @@ export class Follower {
       } else await this.#commit(this.#cursor);
     }
     const { archive: { last }, options: { note } } = this;
-    let head = await this.#probe.ask();
+    let latest = await this.#probe.ask();
     // The node that has sent the changes may have learned of the last ones just before the node that answers reads.
-    if (last !== undefined && head.revision < last.last_revision) {
+    if (last !== undefined && latest.revision < last.last_revision) {
       await sleep(RETRY_MS);
-      head = await this.#probe.ask();
+      latest = await this.#probe.ask();
     }
     this.archive.hasCollections = this.#probe.machine !== undefined;
-    const interruption = this.#obstacle(head) ?? this.#interruption;
+    const interruption = this.#obstacle(latest) ?? this.#interruption;
     if (last === undefined || interruption !== null) {
       this.#interruption = interruption;
       this.#cursor = null;
-      return await this.#list(head);
+      return await this.#list(latest);
     }
     if (this.#cursor === null) {
       note(`continuing after ${describePoint(last)}`);
       this.#cursor = this.#cursorAt(last.last_revision);
       this.#completeAt = last.complete_at;
     }
-    this.#goal ??= head;
+    this.#goal ??= latest;
   }
 
   /** Returns why the cluster does not continue the archive's last period, if so. */
-  #obstacle(head: Head): Interruption | null {
+  #obstacle(latest: ClusterPosition): Interruption | null {
     const { client, archive: { last, period } } = this;
     if (last === undefined) return null;
     if (client.clusterId !== period!.cluster_id) return "replaced";
-    if (head.revision < last.last_revision) return "forked";
+    if (latest.revision < last.last_revision) return "forked";
     const name = MACHINE_PREFIX.startsWith(this.options.prefix) ? this.#probe.machine?.name : undefined;
     return (name ?? null) === period!.machine ? null : "machine";
   }
@@ -144,7 +144,7 @@ export class Follower {
   }
 
   /** Lists the store, and starts a period with what differs from the last point. */
-  async #list(head: Head): Promise<void> {
+  async #list(latest: ClusterPosition): Promise<void> {
     const { client, archive, options: { cluster, prefix, note, onProgress, signal } } = this;
     const before = archive.last;
     using old = archive.lastItems();
@@ -154,7 +154,7 @@ export class Follower {
     const cursor = this.#cursorAt(revisionAt(instance!) - 1);
     if (cluster_id === undefined || cluster_id !== client.clusterId) throw new InconsistentCopy(REPLACED);
     const reason = this.#interruption;
-    [this.#interruption, this.#goal, this.#completeAt] = [null, null, head.time];
+    [this.#interruption, this.#goal, this.#completeAt] = [null, null, latest.time];
     const stamp = this.#stampAt(cursor.position, this.#clock.stamp());
     let askedMs = performance.now();
     const period = { cluster, cluster_id, machine, prefix, isFork: reason === "forked" };

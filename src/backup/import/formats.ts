@@ -18,11 +18,11 @@ export type Format = typeof FORMATS[number];
 
 export type FormatOptions = DocumentOptions & EnvOptions & NestedOptions;
 
-/** Returns the format of an input that begins with `head`. */
-export type Recognizer = (head: string, source: string) => Format;
+/** Returns the format of an input that begins with `preview`. */
+export type Recognizer = (preview: string, source: string) => Format;
 
 /** The format is recognized within this many characters, because a pipe cannot be read twice. */
-const HEAD_UNITS = 65_536;
+const PREVIEW_UNITS = 65_536;
 
 /** Reads and checks the whole input. Throws a `ConfigurationError` if it is invalid. */
 export function readAs(
@@ -34,15 +34,15 @@ export function readAs(
   const { source } = input;
   const rest = decodeChunks(input, options.onProgress);
   using _ = { [Symbol.dispose]: () => void rest.return() };
-  const head = joinChunks(rest, HEAD_UNITS);
-  if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
+  const preview = joinChunks(rest, PREVIEW_UNITS);
+  if (preview.length <= PREVIEW_UNITS && preview.trim() === "") throw new ConfigurationError(isEmpty(source));
   const isGuess = typeof expected !== "string";
-  const format = isGuess ? expected(head, source) : expected;
+  const format = isGuess ? expected(preview, source) : expected;
   if (formatOptions.document !== undefined && format !== "yaml" && format !== "properties") {
     throw new ConfigurationError(`${source} is read as ${format}, but --document needs --format yaml or properties.`);
   }
   function* chunks(): Generator<string, void> {
-    yield head;
+    yield preview;
     yield* rest;
   }
   const scanner = new JsonScanner(chunks(), source);
@@ -53,7 +53,7 @@ export function readAs(
       const outline = new Outline();
       readNestedJson(scanner, keys, formatOptions, (name, first) => outline.add(name, first));
       scanner.end();
-      // The fields that identify an export may come after the head, from which the format was guessed.
+      // The fields that identify an export may come after the preview, from which the format was guessed.
       if (isGuess && outline.format !== "json") throw ambiguousFormatError(source, outline.format ?? "paxos");
       return;
     }
@@ -66,26 +66,26 @@ export function readAs(
 }
 
 /** Recognizes what a store has exported. Any other input is read as a backup, so that a damaged one is refused. */
-export const exportFormat: Recognizer = (head, source) => {
-  const { first, format } = outlineOf(head, source);
-  if (first !== "{" && first !== "[" && /^(export )?\w+=/m.test(head)) {
+export const exportFormat: Recognizer = (preview, source) => {
+  const { first, format } = outlineOf(preview, source);
+  if (first !== "{" && first !== "[" && /^(export )?\w+=/m.test(preview)) {
     throw new ConfigurationError(
       `${source} is no backup. To load a .env file, use paxos kv import FILE with the same options.`,
     );
   }
-  if (/^{"save":\d+,"bytes":/.test(head)) {
+  if (/^{"save":\d+,"bytes":/.test(preview)) {
     throw new ConfigurationError(`${source} is a node's state file, not a backup. See \`paxos help recover\`.`);
   }
   return first === "[" ? "consul" : format === "etcd" ? format : "paxos";
 };
 
 /** Recognizes every format, and throws if two are possible. */
-export const anyFormat: Recognizer = (head, source) => {
-  const { first, format, isListing } = outlineOf(head, source);
+export const anyFormat: Recognizer = (preview, source) => {
+  const { first, format, isListing } = outlineOf(preview, source);
   if (isListing) {
     throw new ConfigurationError(`${source} is the output of kv list, which cannot be imported. Use paxos kv export.`);
   }
-  if (/\.ya?ml$/i.test(source) && (first !== "{" || /^\s*{\s*[^\s"/}]/.test(head))) return "yaml";
+  if (/\.ya?ml$/i.test(source) && (first !== "{" || /^\s*{\s*[^\s"/}]/.test(preview))) return "yaml";
   if (first === "{") {
     if (format === null) throw ambiguousFormatError(source, "paxos");
     return format;
@@ -138,9 +138,9 @@ class Outline {
   }
 }
 
-function outlineOf(head: string, source: string): Outline {
+function outlineOf(preview: string, source: string): Outline {
   const outline = new Outline();
-  const scanner = new JsonScanner([head].values(), source);
+  const scanner = new JsonScanner([preview].values(), source);
   try {
     outline.first = scanner.peek();
     for (const [name] of scanner.members()) {
@@ -149,7 +149,7 @@ function outlineOf(head: string, source: string): Outline {
       if (scanner.json().includes('"raft_term":') && name === "header") outline.add("kvs", "[");
     }
   } catch (error) {
-    // Ignore syntax errors: the head may be cut off anywhere, and the format's reader reports real errors later.
+    // Ignore syntax errors: the preview may be cut off anywhere, and the format's reader reports real errors later.
     if (!(error instanceof ConfigurationError)) throw error;
   }
   return outline;

@@ -6,7 +6,7 @@ import { ConfigurationError, ReportedError, UsageError } from "../../system/plat
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
 import { EXIT } from "../shared/command.ts";
-import { noteOutages, withLastingClient } from "../shared/outages.ts";
+import { noteOutages, withLongRunningClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { type SaveOptions, STANDARD_OUTPUT } from "./save_command.ts";
@@ -25,7 +25,7 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
   using stop = abortOnStopSignal();
-  return await withLastingClient(terminal, given, async (client, { configuration: { cluster } }) => {
+  return await withLongRunningClient(terminal, given, async (client, { configuration: { cluster } }) => {
     using archive = new ArchiveWriter(file, note);
     const { prefix: followed = prefix } = archive.period ?? {};
     if (followed !== prefix) {

@@ -1,6 +1,6 @@
 import { chunksOf, fileInput, type Input } from "../../backup/input.ts";
 import { explained } from "../../system/config/text_file.ts";
-import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
+import { readInput, STANDARD_INPUT } from "../shared/cluster.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 export const AT = {

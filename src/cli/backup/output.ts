@@ -7,6 +7,7 @@ import { absentAsNull, syncDirectory } from "../../system/storage/atomic_file.ts
 import { REAL_HOST } from "../../system/storage/state_store.ts";
 import { renderForTerminal } from "../../system/platform/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
+import { writeAll } from "../shared/terminal.ts";
 
 type Write = (text: string) => Promise<void>;
 
@@ -31,7 +32,7 @@ export async function writeFile<T>(
   const old = absentAsNull(() => Deno.statSync(path));
   if (old?.isFile === false) {
     using device = await files.open(path, { write: true });
-    return await produce((text) => writeText(device, device.isTerminal() ? renderForTerminal(text) : text));
+    return await produce((text) => writeAll(device, Buffer.from(device.isTerminal() ? renderForTerminal(text) : text)));
   }
   const target = followLinks(path);
   removeAbandonedFiles(target);
@@ -44,7 +45,9 @@ export async function writeFile<T>(
   cleanup.defer(() => absentAsNull(() => Deno.removeSync(temporary)));
   let result: T;
   try {
-    result = await produce((text) => stop.signal.aborted ? Promise.reject(stop.signal.reason) : writeText(file, text));
+    result = await produce((text) =>
+      stop.signal.aborted ? Promise.reject(stop.signal.reason) : writeAll(file, Buffer.from(text))
+    );
     if (old !== null) keepAccess(old, temporary);
     await file.sync();
   } finally {
@@ -102,11 +105,6 @@ function removeAbandonedFiles(target: string): void {
   } catch {
     // Writing the new file matters more than this cleanup, and a write-only directory cannot be listed.
   }
-}
-
-async function writeText(file: Deno.FsFile, text: string): Promise<void> {
-  const bytes = Buffer.from(text);
-  for (let written = 0; written < bytes.length;) written += await file.write(bytes.subarray(written));
 }
 
 /** Unlike `realPath`, this also follows a link to a file that does not exist yet. `stat` has ruled out a cycle. */

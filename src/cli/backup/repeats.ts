@@ -5,7 +5,7 @@ import { commandLine } from "../../client/diagnosis/findings.ts";
 import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import { clockInstance, instanceAfterRecovery } from "../../protocol/instance_numbers.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /**
@@ -62,7 +62,7 @@ export function describeActions(
   const [runnable, held] = (["runnable", "held"] as const).map((kind) =>
     actions.filter((counts) => counts[kind] > 0).map((counts) => `${counts[kind]} ${counts.name}`).join(", ")
   );
-  const line = (command: string): string => asTyped(commandLine(`machine ${command} --state held`, { config }));
+  const line = (command: string): string => withProgramName(commandLine(`machine ${command} --state held`, { config }));
   const lines = held === "" ? [] : isDryRun ? [`these actions would be held, so no worker would get them: ${held}`] : [
     `these actions are held, so no worker will get them: ${held}`,
     `to list them: ${line("actions")}`,

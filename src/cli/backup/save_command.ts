@@ -8,7 +8,7 @@ import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { ConfigurationError, osReason, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { asciiJson, checksumOf, writeBackup } from "../../backup/writer.ts";
 import type { Item, Origin } from "../../backup/item.ts";
-import { firstOfMachine, headerProblem } from "../../backup/machine_header.ts";
+import { firstMachineItem, headerProblem } from "../../backup/machine_header.ts";
 import { keepFile, writeFile } from "./output.ts";
 import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
 import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
@@ -18,7 +18,7 @@ import { CONNECTION, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { asTyped, quoted } from "../shared/self.ts";
+import { quoted, withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { type Given, timeoutMs } from "../shared/arguments.ts";
 
@@ -64,7 +64,9 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       ? "Or run this command on the host of a node"
       : local
       ? "Start one of the nodes"
-      : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
+      : `If most nodes are gone for good: ${
+        withProgramName(`${commandLine("backup --local", { config })} ${quoted(file)}`)
+      }`;
 
   const write = async (copy: StoreCopy, cluster: string): Promise<number> => {
     const header = { cluster, ...copy.origin };
@@ -117,7 +119,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       return error instanceof ReadError && "denied" in error.failure ? EXIT.no : EXIT.unknown;
     }
     using copy = found;
-    const problem = copy.origin.backup_machine && headerProblem(copy.origin, firstOfMachine(copy));
+    const problem = copy.origin.backup_machine && headerProblem(copy.origin, firstMachineItem(copy));
     if (problem) throw new ReportedError(`Nothing was saved: ${problem}. Wait for the restore, or repeat it.`);
     if (prefix !== "" && copy.size === 0) {
       // A prefix that looks like a file name may be meant as one, because `backup` takes a file where `kv export` takes

@@ -121,7 +121,7 @@ function writeTrace(path: string, done: readonly JobResult[], terminal: Terminal
   if (!found || !finding) return terminal.note("note: no violation was found, so no trace was written");
   const { plan, bug, nodes } = found.job;
   const { schedule, violation } = finding;
-  const head = { check: plan, count: nodes, bug, shortcuts: schedule.shortcuts };
+  const header = { check: plan, count: nodes, bug, shortcuts: schedule.shortcuts };
   const { subject } = modelOfJob(found.job);
-  writeTraceFile(path, (write) => traceSchedule(schedule, subject, head, violation, write));
+  writeTraceFile(path, (write) => traceSchedule(schedule, subject, header, violation, write));
 }

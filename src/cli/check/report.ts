@@ -8,7 +8,7 @@ import { tellStory } from "../../sim/report/story.ts";
 import { type CheckJob, type JobResult, modelOfJob } from "./pool.ts";
 import { EXIT } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 
 export function boundsLine({ nodes, bounds }: Model): string {
   const { numbers, reach, instances, crashes, losses, ticks } = bounds;
@@ -79,23 +79,23 @@ export function reportLines(done: readonly JobResult[], interrupted: boolean, wa
 
 function modelLines({ job, report, progress, wallMs }: JobResult, interrupted: boolean, style: Style): string[] {
   const model = modelOfJob(job);
-  const head = `${job.plan}: ${model.summary}`;
+  const title = `${job.plan}: ${model.summary}`;
   const bounds = style.dim(`  ${boundsLine(model)}`);
   if (report === null) {
     const end = `${interrupted ? "interrupted" : "ended"} at ${formatCount(progress.states)} states`;
-    return [head, bounds, `  ${end}, depth ${progress.depth}: not proved`];
+    return [title, bounds, `  ${end}, depth ${progress.depth}: not proved`];
   }
   const { finding, complete, states, depth, never } = report;
   const seconds = `${(wallMs / 1000).toFixed(1)} s`;
   if (finding !== null) {
     const broken = `  broken: ${finding.violation.kind}, after ${formatCount(states)} unique states, ${seconds}`;
-    return [head, bounds, style.red(broken)];
+    return [title, bounds, style.red(broken)];
   }
   const extent = complete ? "complete: " : "bounded at ";
   const end = complete ? "" : ": not proved, no rule was broken so far";
   const result = `  ${extent}${formatCount(states)} unique states, depth ${depth}${end}, ${seconds}`;
   const missing = never.map((name) => `  ${complete ? "never" : "not yet"}: ${name}`);
-  return [head, bounds, result, ...missing.map((line) => complete ? style.red(line) : line)];
+  return [title, bounds, result, ...missing.map((line) => complete ? style.red(line) : line)];
 }
 
 function counterexampleLines(job: CheckJob, { finding }: Report, style: Style): string[] {
@@ -108,7 +108,7 @@ function counterexampleLines(job: CheckJob, { finding }: Report, style: Style): 
   const title = `Model ${job.plan} breaks a rule in ${moves} moves: ${job.nodes} nodes${planted}.`;
   const shrunk = { schedule, violation, cutShort: false };
   const subject = modelOfJob(job).subject;
-  return tellStory({ title, command: asTyped(commandOf(job)), shrunk, subject, off, isShortest: true }, style);
+  return tellStory({ title, command: withProgramName(commandOf(job)), shrunk, subject, off, isShortest: true }, style);
 }
 
 function summaryOf(done: readonly JobResult[], wallMs: number): string {

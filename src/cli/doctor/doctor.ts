@@ -26,7 +26,7 @@ import {
   unresponsiveMembers,
 } from "../../client/diagnosis/findings.ts";
 import { askNodes, membersOf, type NodeReport } from "../../client/diagnosis/reports.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, missingMachineFile, summaryOf } from "../../client/diagnosis/summary.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
@@ -106,10 +106,12 @@ export const doctor: Command = command({
         return isLocked ? [] : leftoversOf(name, statePath(stateDir, configuration.cluster, name), status !== null);
       }),
     ];
-    for (const warning of secretWarnings(secretFile)) terminal.note(escapeForTerminal(asTyped(`warning: ${warning}`)));
+    for (const warning of secretWarnings(secretFile)) {
+      terminal.note(escapeForTerminal(withProgramName(`warning: ${warning}`)));
+    }
     const isHealthy = findings.length === 0;
     if (given.json) {
-      const typed = (all: readonly Notice[]) => all.map((one) => ({ ...one, next: asTyped(one.next) }));
+      const typed = (all: readonly Notice[]) => all.map((one) => ({ ...one, next: withProgramName(one.next) }));
       const more = notices.length > 0 && { notices: typed(notices) };
       terminal.print(JSON.stringify({ healthy: isHealthy, findings: typed(findings), ...more }));
       return isHealthy ? EXIT.done : EXIT.no;
@@ -127,18 +129,20 @@ export const doctor: Command = command({
       for (const line of details) print(line);
     }
     const reminder = missingMachineFile(reports, findings, configuration);
-    if (reminder !== null) print(asTyped(reminder));
+    if (reminder !== null) print(withProgramName(reminder));
     const absent = absentMembers(reports, diagnose);
     const members = membersOf(reports);
     const isOneCluster = members.some(({ memory }) => memory !== null) && splitOf(reports) === null;
     if (isOneCluster && 2 * absent.length >= members.length) {
       print(
-        asTyped(`only if the disks of ${absent.join(" and ")} are lost for good: ${recoverySteps(reports, options)}`),
+        withProgramName(
+          `only if the disks of ${absent.join(" and ")} are lost for good: ${recoverySteps(reports, options)}`,
+        ),
       );
     }
-    for (const advice of adviceOf(reports, configuration)) print(asTyped(advice));
+    for (const advice of adviceOf(reports, configuration)) print(withProgramName(advice));
     if (isHealthy && members.length === 2) {
-      const add = asTyped(commandLine("serve NODE --join", options));
+      const add = withProgramName(commandLine("serve NODE --join", options));
       print(`two members tolerate no failure: add a third to the configuration, and start it with: ${add}`);
     }
     const needsAttention = blockedHere.length + sessions.length > 0 ||
@@ -153,7 +157,7 @@ export function findingLines(finding: Notice, isNotice: boolean): [heading: stri
   const label = isNotice ? "notice" : codeOf(finding);
   return [
     `${label.replaceAll("_", " ")}: ${descriptionOf(finding)}`,
-    `  next: ${asTyped(finding.next)}`,
+    `  next: ${withProgramName(finding.next)}`,
     `  code: ${codeOf(finding)} (see ${FINDINGS_PAGE})`,
   ];
 }

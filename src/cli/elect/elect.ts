@@ -10,7 +10,7 @@ import { type ClientContext, withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, connectionOf, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
-import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit, withLongRunningClient } from "../shared/outages.ts";
 import { missingConfiguration } from "../../client/diagnosis/summary.ts";
 import { abortOnStopSignal, onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
@@ -145,7 +145,7 @@ export const elect: Command = command({
     return await candidacy.run().finally(client.outages.limit(undefined, giveUp));
   };
   if (stop === null) return await withClient(terminal, given, contend, limit);
-  return await withLastingClient(terminal, given, contend, { ...limit, signal: stop.signal });
+  return await withLongRunningClient(terminal, given, contend, { ...limit, signal: stop.signal });
 });
 
 /** Users may take NAME for the lock's name, because that is the first word of `etcdctl lock` and `consul lock`. */

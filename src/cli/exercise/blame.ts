@@ -8,7 +8,7 @@ import { ignoreErrors } from "../../system/platform/errors.ts";
 import type { Answer } from "./files.ts";
 
 /** The first goal that an answer misses when it is graded alone. */
-export interface Miss extends Failure {
+export interface MissedGoal extends Failure {
   readonly goal: Goal;
 }
 
@@ -17,10 +17,14 @@ export interface Miss extends Failure {
  * a correct answer may only have called `super`, or got bad data from another. A missed goal proves little more. So a
  * file is blamed outright only if it causes the same error alone.
  */
-export function blame(error: unknown, answers: readonly Answer[], missOf: (answer: Answer) => Miss | undefined): Error {
+export function blame(
+  error: unknown,
+  answers: readonly Answer[],
+  missOf: (answer: Answer) => MissedGoal | undefined,
+): Error {
   if (answers.length === 1) return locate(error, answers[0]!);
   const suspect = suspectOf(error, answers);
-  const misses: (Miss & { readonly answer: Answer })[] = [];
+  const misses: (MissedGoal & { readonly answer: Answer })[] = [];
   for (const answer of new Set([suspect ?? answers[0]!, ...answers])) {
     const miss = missOf(answer);
     if (miss === undefined) continue;

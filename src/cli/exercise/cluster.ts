@@ -21,10 +21,10 @@ import { absentAsNull, makeDirectory, step, temporaryPath, writeAtomically } fro
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 import { blame } from "./blame.ts";
 import { answerDirectory, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
-import { firstMiss } from "./verdict.ts";
+import { firstMissedGoal } from "./verdict.ts";
 
 type State = DurableState<Entry, readonly Entry[]>;
 
@@ -91,7 +91,7 @@ export const serve: Command = command({
       if (error instanceof StateError) return stop(error);
       if (answers.length > 1) say(`${name} has stopped with an error. Grading each answer to find the cause...`);
       // Grading throws if an answer has an endless loop, and that error names the file too.
-      Promise.try(() => blame(error, answers, firstMiss)).then(stop, stop);
+      Promise.try(() => blame(error, answers, firstMissedGoal)).then(stop, stop);
     }
   };
 
@@ -119,7 +119,7 @@ export const serve: Command = command({
     say(`${name} runs ${answers.map(({ path }) => path).join(", ")}`);
     say(`${name} is at instance ${node.instanceNumber}, with its state in ${path} (process ${Deno.pid})`);
     const portsOption = given.ports ? ` --ports ${given.ports}` : "";
-    say(asTyped(`To propose a value: paxos exercise propose ${name} hello${portsOption}`));
+    say(withProgramName(`To propose a value: paxos exercise propose ${name} hello${portsOption}`));
     loop.push({ kind: "start" });
     receiveAll(socket, (bytes, { port }) => {
       const data = decode(bytes);

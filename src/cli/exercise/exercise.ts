@@ -4,7 +4,7 @@ import { ConfigurationError, UsageError } from "../../system/platform/errors.ts"
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { asTyped, quoted } from "../shared/self.ts";
+import { quoted, withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import {
   answerDirectory,
@@ -18,9 +18,9 @@ import {
   writeFile,
 } from "./files.ts";
 import { writeProject } from "./project.ts";
-import { describeMistakes } from "./slips.ts";
+import { describeMistakes } from "./mistakes.ts";
 import { gradeAsJson, printResults } from "./report.ts";
-import { judge } from "./verdict.ts";
+import { gradeGoals } from "./verdict.ts";
 
 const ALL = "all";
 
@@ -50,7 +50,7 @@ const main = command({
   },
 }, async (given, terminal) => {
   const { EXERCISE: word, FILE: file, dir } = given;
-  const say = (line: string) => terminal.print(escapeForTerminal(asTyped(line)));
+  const say = (line: string) => terminal.print(escapeForTerminal(withProgramName(line)));
   const suffix = dir === undefined ? "" : ` --dir ${quoted(dir)}`;
   if (dir === "") throw new UsageError("--dir is empty: name a folder");
   const seed = given.seed === undefined ? undefined : integerInRange("--seed", given.seed, 0, MAX_SEED);
@@ -97,7 +97,7 @@ const main = command({
   say(`${title}: ${files.join(", ")}`);
   if (missing.length > 0) say(`Shipped parts stand in for ${missing.join(", ")}`);
   terminal.print("");
-  const { missed, story, error } = printResults(judge(title, goals, answers, seed), terminal);
+  const { missed, story, error } = printResults(gradeGoals(title, goals, answers, seed), terminal);
   for (const mistake of story === null ? [] : answers.flatMap(describeMistakes)) {
     terminal.print(escapeForTerminal(`Check ${mistake}`));
   }
@@ -138,7 +138,7 @@ function list(directory: string | undefined, suffix: string, terminal: Terminal)
   const advice = unopened === undefined
     ? `To grade your answers together: paxos exercise ${ALL}`
     : `To write a starter file: paxos exercise ${unopened.number}`;
-  terminal.print(`\n${escapeForTerminal(asTyped(advice + suffix))}`);
+  terminal.print(`\n${escapeForTerminal(withProgramName(advice + suffix))}`);
   return EXIT.done;
 }
 

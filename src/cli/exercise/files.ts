@@ -8,7 +8,7 @@ import { ConfigurationError, isNamed, osReason, UsageError } from "../../system/
 import { dirname, join } from "../../system/platform/paths.ts";
 import { didYouMean } from "../../system/platform/spelling.ts";
 import { VERSION } from "../../version.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 import { importUserFile, UserFileError, userFileError } from "../../server/user_code/user_file.ts";
 import { findInSources, formatPlace } from "../../server/user_code/user_sources.ts";
 
@@ -78,7 +78,7 @@ export async function starterOf({ number, goals }: Exercise): Promise<string> {
   const { text } = (await loadExcerpts()).exercises![number - 1]!;
   const width = Math.max(...goals.map((goal) => goal.name.length));
   const list = goals.map((goal) => `//   ${goal.name.padEnd(width)}  ${goal.rule}\n`).join("");
-  return asTyped(text.replaceAll("\r\n", "\n").replace(/^\/\/ deno-lint-ignore-file.*\n/, ""))
+  return withProgramName(text.replaceAll("\r\n", "\n").replace(/^\/\/ deno-lint-ignore-file.*\n/, ""))
     .replace(/^(?=import )/m, () => `//\n// Goals:\n${list}`)
     .replaceAll('from "@paxos/paxos', `from "${LIBRARY}`);
 }

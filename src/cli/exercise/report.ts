@@ -7,7 +7,7 @@ import { wrap } from "../help.ts";
 import { EXIT } from "../shared/command.ts";
 import { type Colours, colours, escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { confine, type GoalResult, judge } from "./verdict.ts";
+import { type GoalResult, gradeGoals, interceptGlobals } from "./verdict.ts";
 import type { Answer } from "./files.ts";
 
 export interface Verdict extends Pick<GoalResult, "story" | "error"> {
@@ -46,11 +46,11 @@ function storyLines({ events, verdict }: Story, goal: Goal | null, colour: Colou
       ? !down.has(event.node) && !/^(accepted|sync)/.test(event.label)
       : event.label.startsWith("snapshot");
   });
-  const heads = shown.map((event) => escapeForTerminal(headOf(event)));
-  const width = Math.max(...heads.map(({ length }) => length));
+  const labels = shown.map((event) => escapeForTerminal(labelOf(event)));
+  const width = Math.max(...labels.map(({ length }) => length));
   const lines = shown.map(({ atMs, effect, isCause }, index) => {
     const time = `${Math.round(atMs)} ms`.padStart(9);
-    const text = `${time}  ${heads[index]!.padEnd(width)}  ${escapeForTerminal(effect)}`;
+    const text = `${time}  ${labels[index]!.padEnd(width)}  ${escapeForTerminal(effect)}`;
     return isCause ? colour.red(`! ${text.trimEnd()}`) : `  ${text.trimEnd()}`;
   });
   if (goal === null) return ["", "The events that led to the error:", "", ...lines, ""];
@@ -58,7 +58,7 @@ function storyLines({ events, verdict }: Story, goal: Goal | null, colour: Colou
   return ["", wrap(`Missed "${goal.name}": ${goal.rule}.`), "", ...lines, "", wrap(what!), wrap(hint!), ""];
 }
 
-function headOf(event: StoryEvent): string {
+function labelOf(event: StoryEvent): string {
   if (event.kind !== "message") return `${event.label.startsWith("(") ? " " : event.node}       ${event.label}`;
   return `${event.node} <- ${event.from}  ${event.label}${event.isLost ? " is LOST" : ""}`;
 }
@@ -84,8 +84,8 @@ export async function gradeAsJson(submission: Submission, terminal: Terminal): P
   let error: Error | null;
   try {
     // A file may print while it is loaded.
-    using _ = confine((args) => terminal.note(escapeForTerminal(format(...args))));
-    for (const result of judge(exercise, goals, await submission.load(), seed)) results.push(result);
+    using _ = interceptGlobals((args) => terminal.note(escapeForTerminal(format(...args))));
+    for (const result of gradeGoals(exercise, goals, await submission.load(), seed)) results.push(result);
     error = results.at(-1)!.error;
   } catch (thrown) {
     if (!(thrown instanceof ReportedError)) throw thrown;

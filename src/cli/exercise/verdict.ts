@@ -7,7 +7,7 @@ import type { Story } from "../../learn/exercises/story.ts";
 import { withoutRealTime } from "../../server/user_code/user_file.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";
-import { blame, type Miss } from "./blame.ts";
+import { blame, type MissedGoal } from "./blame.ts";
 import { type Answer, partsOf } from "./files.ts";
 
 /** The CPU time that one goal may take. The slowest goal normally takes about ten seconds. */
@@ -30,7 +30,7 @@ export interface GoalResult {
 }
 
 /** Yields each result as soon as it is known. */
-export function* judge(
+export function* gradeGoals(
   title: string,
   goals: readonly Goal[],
   answers: readonly Answer[],
@@ -40,7 +40,7 @@ export function* judge(
     const { runs, cost, failure } = gradeSafely(goal, answers, GOAL_CPU_MS, seed);
     const shippedCost = goal.cost === undefined ? null : grade(goal, {}, undefined, seed).cost;
     const thrown = failure?.run.thrown ?? null;
-    const error = thrown && blame(thrown.error, answers, firstMiss);
+    const error = thrown && blame(thrown.error, answers, firstMissedGoal);
     const story = failure && storyOf(`${title}: ${goal.name}`, failure, error?.message.split("\n")[0] ?? goal.hint);
     yield { goal, runs, cost, shippedCost, story, error };
     if (error !== null) return;
@@ -48,7 +48,7 @@ export function* judge(
 }
 
 /** Grades one answer with shipped parts for the rest, until it misses a goal. */
-export function firstMiss(answer: Answer): Miss | undefined {
+export function firstMissedGoal(answer: Answer): MissedGoal | undefined {
   for (const goal of answer.exercise.goals) {
     const { failure } = gradeSafely(goal, [answer]);
     if (failure !== null) return { ...failure, goal };
@@ -64,7 +64,7 @@ export function gradeSafely(
   seed?: number,
 ): Grade {
   const printed: string[] = [];
-  using _ = confine((args) => {
+  using _ = interceptGlobals((args) => {
     if (printed.length < MAX_PRINTED_LINES) printed.push(format(...args).slice(0, MAX_PRINTED_LENGTH));
   });
   const run = () => grade(goal, partsOf(answers), () => printed.splice(0), seed);
@@ -81,7 +81,7 @@ export function gradeSafely(
  * Until the result is disposed of, `capture` gets whatever an answer prints, and exiting or sleeping throws. This
  * catches a learner's mistakes. It is not a sandbox.
  */
-export function confine(capture: (args: unknown[]) => void): Disposable {
+export function interceptGlobals(capture: (args: unknown[]) => void): Disposable {
   const originals = new DisposableStack();
   const replace = (object: object, name: string, replacement: (...args: unknown[]) => unknown) => {
     const original = Reflect.get(object, name);

@@ -3,7 +3,7 @@ import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { instanceOf } from "../../store/steps.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
-import { withClient } from "../shared/cluster.ts";
+import { readInput, STANDARD_INPUT, withClient } from "../shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "../status.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
@@ -11,7 +11,6 @@ import { type Explanation, explanationJson, explanationLines } from "./explanati
 import { askNodes, membersOf } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { decodeText, readText } from "../../system/config/text_file.ts";
-import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import { isFile } from "../shared/hints.ts";
 
 const MAX_TRACE_BYTES = 100_000_000;

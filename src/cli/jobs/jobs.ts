@@ -4,11 +4,10 @@ import { resultText, STATES } from "../../client/jobs/summary.ts";
 import { TaskProgress } from "../shared/progress.ts";
 import { COMMON } from "../kv/shared.ts";
 import { duration } from "../shared/arguments.ts";
-import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { callOf, reportFailedRead, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { formatTable, keyField } from "../shared/listing.ts";
-import { reportFailedRead } from "../shared/requests.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
 
 const MAX_WAIT_SECONDS = 86_400;
@@ -37,9 +36,9 @@ export const jobs: Command = command({
   const { PREFIX: prefix = "", json } = given;
   const waitMs = duration("--wait", given.wait ?? "5", 0, MAX_WAIT_SECONDS);
   const options = callOf(given);
-  return withClient(terminal, given, async (client, { explained }) => {
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
     // Only this short read may be explained as an outage: the scan takes long in a healthy cluster too.
-    const reached = await explained(client.get({ ...options, key: client.probeKey }));
+    const reached = await explainIfSlow(client.get({ ...options, key: client.probeKey }));
     if (reached.outcome === "unknown") return reportFailedRead(reached, terminal);
     using progress = new TaskProgress();
     try {

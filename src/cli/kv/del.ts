@@ -3,15 +3,14 @@ import { deleteAtomically, deleteInBatches } from "../../client/kv/prefix_deleti
 import { counted } from "../../system/platform/counted.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import type { Given } from "../shared/arguments.ts";
-import { type Call, callOf, withClient } from "../shared/cluster.ts";
+import { type Call, callOf, reportFailedRead, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, QUIET } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
-import { reportFailedRead } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { checkKey, COMMON } from "./shared.ts";
-import { type Chosen, CONDITIONS, conditionsOf, deletedText, type Send, write } from "./writes.ts";
+import { type Chosen, CONDITIONS, conditionsOf, deletedText, failedBeforeWrite, type Send, write } from "./writes.ts";
 
 export const del: Command = command({
   name: "kv del",
@@ -70,9 +69,7 @@ async function deletePrefix(
   mayBatch: boolean,
 ): Promise<KvWriteOutcome> {
   const found = await kv.list(prefix, { keysOnly: true, limit: 1, ...call });
-  if (found.outcome !== "value") {
-    return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
-  }
+  if (found.outcome !== "value") return failedBeforeWrite(found);
   if (found.entries.length === 0) {
     const reason = prefix === "" ? "there are no keys" : `no key begins with ${prefix}`;
     return { outcome: "not_chosen", reason, node: found.node };

@@ -4,11 +4,10 @@ import { DEFAULT_VERSIONS, readHistory, type Version } from "../../client/kv/his
 import { historyToJson } from "../../server/http/store_json.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { integerInRange, timeoutMs } from "../shared/arguments.ts";
-import { withClient } from "../shared/cluster.ts";
+import { reportFailedRead, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { valueField } from "../shared/listing.ts";
-import { reportFailedRead } from "../shared/requests.ts";
 import { checkKey, checkRevision, COMMON } from "./shared.ts";
 
 export const history: Command = command({
@@ -39,8 +38,8 @@ export const history: Command = command({
   }
   const lineOf = (version: Version): string =>
     `${version.revision} ${"deleted" in version ? "del" : `put ${valueField(version, terminal.isInteractive)}`}`;
-  return await withClient(terminal, given, async (client, { explained }) => {
-    const found = await explained(readHistory(client, key, options));
+  return await withClient(terminal, given, async (client, { explainIfSlow }) => {
+    const found = await explainIfSlow(readHistory(client, key, options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { versions, current, since, more } = found;
     const lines = given.json ? [JSON.stringify(historyToJson(found))] : versions.map(lineOf);

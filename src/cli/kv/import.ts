@@ -10,7 +10,7 @@ import { isDirectory, readDirectory } from "../../backup/import/directory.ts";
 import { anyFormat, type FormatOptions, FORMATS, readAs } from "../../backup/import/formats.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command } from "../shared/command.ts";
-import { STANDARD_INPUT } from "../shared/requests.ts";
+import { STANDARD_INPUT } from "../shared/cluster.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 export const kvImport: Command = command({

@@ -6,13 +6,12 @@ import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { tryParse } from "../../common/json.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { callOf, reportFailedRead, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { entryLine, textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
-import { reportFailedRead } from "../shared/requests.ts";
 import { COMMON, LOCAL } from "./shared.ts";
 
 /** A quicker list shows no progress. */
@@ -56,7 +55,7 @@ export const list: Command = command({
   });
   const lineOf = (entry: KvEntry) =>
     `${given.keys ? textField(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
-  return withClient(terminal, given, async (client, { explained }) => {
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
     using progress = new Progress();
     const startedMs = performance.now();
     let count = 0;
@@ -67,7 +66,7 @@ export const list: Command = command({
         return Promise.resolve(rows.map((row) => entryWith(row, () => NO_BYTES)));
       },
     };
-    const found = await explained(client.kv.list(prefix, { ...options, ...decoding }));
+    const found = await explainIfSlow(client.kv.list(prefix, { ...options, ...decoding }));
     progress.clear();
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entries, revision, resumeRevision, more } = found;

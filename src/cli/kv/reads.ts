@@ -1,10 +1,10 @@
 import { absentToJson, entryToJson } from "../../server/http/store_json.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { callOf, withClient } from "../shared/cluster.ts";
+import { refuseSeveral } from "../shared/arguments.ts";
+import { callOf, reportFailedRead, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
-import { reportFailedRead } from "../shared/requests.ts";
 import { checkKey, checkRevision, COMMON, LOCAL } from "./shared.ts";
 
 export const get: Command = command({
@@ -24,15 +24,15 @@ export const get: Command = command({
 }, (given, terminal) => {
   const key = checkKey(given.KEY);
   const revision = given.revision === undefined ? null : checkRevision("--revision", given.revision);
-  if (revision !== null && given.local) throw new UsageError("use only one of --revision and --local");
-  if (revision !== null && given.node !== undefined) throw new UsageError("use only one of --revision and --node");
+  refuseSeveral({ "--revision": revision, "--local": given.local });
+  refuseSeveral({ "--revision": revision, "--node": given.node });
   const options = { ...callOf(given), local: given.local };
-  return withClient(terminal, given, async (client, { explained }) => {
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
     // A plain `kv get` starts faster without the modules for the history.
     const read = revision === null
       ? client.kv.get(key, options)
       : import("./history.ts").then(({ readVersion }) => readVersion(client, key, revision, options.timeoutMs));
-    const found = await explained<Awaited<typeof read>>(read);
+    const found = await explainIfSlow<Awaited<typeof read>>(read);
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entry } = found;
     if (entry === null) {

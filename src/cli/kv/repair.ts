@@ -6,10 +6,10 @@ import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
-import { asTyped, quoted } from "../shared/self.ts";
+import { quoted, withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { likelyKeyHint } from "./machine_keys.ts";
-import type { Send } from "./writes.ts";
+import { failedBeforeWrite, type Send } from "./writes.ts";
 
 const UNSUPPORTED = [
   "ttl",
@@ -36,9 +36,7 @@ export function repairOf(key: string, given: Options, terminal: Terminal): (valu
     if (value instanceof Uint8Array) throw new UsageError("standard input is not UTF-8 text: an item must be JSON");
     // Any other cluster could store the call as its unnamed value. The read finds a node that is up to date.
     const found = await client.get({ ...call, key: MACHINE_PREFIX });
-    if (found.outcome !== "value") {
-      return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
-    }
+    if (found.outcome !== "value") return failedBeforeWrite(found);
     const { node } = found;
     const status = await client.status(node, call);
     if (status === null) return { outcome: "unknown", reason: `node ${node} has stopped answering`, node };
@@ -46,7 +44,7 @@ export function repairOf(key: string, given: Options, terminal: Terminal): (valu
     const outcome = await client.propose(JSON.stringify([REPAIR, { key, value, expect }]), call);
     const wasMissing = outcome.outcome === "chosen" && Object(tryParse(outcome.result ?? "")).existed === false;
     if (wasMissing && value !== null && expect !== null) {
-      const undo = asTyped(`paxos kv del --repair ${quoted(key)}`);
+      const undo = withProgramName(`paxos kv del --repair ${quoted(key)}`);
       terminal.note(
         escapeForTerminal(`warning: there was no such item, so this has created one. To undo that: ${undo}`),
       );

@@ -21,7 +21,7 @@ export function checkKey(key: string): string {
 }
 
 /** The unnamed value is not a key of the `kv` commands. */
-export function isNamed({ key }: KvEntry): boolean {
+export function isNamedKey({ key }: KvEntry): boolean {
   return key !== "";
 }
 

@@ -5,8 +5,7 @@ import { withoutNullFlags } from "../../server/http/store_json.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { steps as stepsShape } from "../../protocol/wire/store_shapes.ts";
 import { type Command, command, NODE, nodeOf, QUIET } from "../shared/command.ts";
-import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
-import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
+import { readInput, STANDARD_INPUT, WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { COMMON } from "./shared.ts";
 import { write } from "./writes.ts";
 

@@ -6,12 +6,11 @@ import { warnIfInit } from "../shared/child.ts";
 import { type Command, command, CONNECTION, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
-import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit, withLongRunningClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
-import { handlerOf } from "../watch/handler.ts";
+import { handlerOf, onStdoutClosed } from "../watch/handler.ts";
 import { PROCESS_OPTIONS } from "../watch/scope.ts";
-import { onStdoutClosed } from "../shared/stdio.ts";
-import { checkKey, isNamed } from "./shared.ts";
+import { checkKey, isNamedKey } from "./shared.ts";
 
 /**
  * The exit code for a gap. It differs from other failures because a script must then start again from 0 instead of
@@ -62,7 +61,7 @@ export const watch: Command = command({
 
   function print({ revision, written, deleted, gap }: KvUpdate & Pick<KvChange, "gap">): number {
     if (gap) terminal.note("some changes may have been skipped: their combined effect follows");
-    const puts = written.filter(isNamed);
+    const puts = written.filter(isNamedKey);
     const dels = deleted.filter((key) => key !== "");
     const lines = json ? [JSON.stringify(updateToJson({ revision, written: puts, deleted: dels }))] : [
       ...puts.map((entry) => `put ${entryLine(entry, terminal.isInteractive)}`),
@@ -74,7 +73,7 @@ export const watch: Command = command({
   }
 
   async function run(change: KvChange): Promise<number> {
-    const entries = change.entries.filter(isNamed).map(entryToJson);
+    const entries = change.entries.filter(isNamedKey).map(entryToJson);
     // Writing the same value again, as a periodic `put --ttl` does, is no reason to reload.
     const values = JSON.stringify(entries, ["key", "value", "base64"]);
     if (values === lastValues) return EXIT.done;
@@ -91,12 +90,12 @@ export const watch: Command = command({
     return await handlerOf(given, signal, terminal)(env, input);
   }
 
-  return await withLastingClient(terminal, given, async (client, { explained }) => {
+  return await withLongRunningClient(terminal, given, async (client, { explainIfSlow }) => {
     using _ = noteOutages(client, terminal, given.node);
     if (after !== null) {
       try {
         // The first change may be long in coming, so only a read shows whether the cluster answers.
-        await explained(client.kv.get(key, { ...nodeOf(given), keysOnly: true }));
+        await explainIfSlow(client.kv.get(key, { ...nodeOf(given), keysOnly: true }));
         for await (const update of client.kv.watch(key, { ...nodeOf(given), prefix, signal, from: after })) {
           print(update);
         }
@@ -108,7 +107,7 @@ export const watch: Command = command({
       }
     }
     const changes = client.kv.watch(key, { ...nodeOf(given), prefix, signal });
-    let next = await explained(changes.next());
+    let next = await explainIfSlow(changes.next());
     for (; !next.done; next = await changes.next()) {
       const code = await (program.length > 0 ? run : print)(next.value);
       if (code !== EXIT.done && !signal.aborted) return code;

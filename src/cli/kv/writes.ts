@@ -1,9 +1,8 @@
 // What the commands that write keys and leases share.
-import type { KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
+import type { GetOutcome, KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
-import { type Call, callOf, withClient } from "../shared/cluster.ts";
+import { awaitWrite, type Call, callOf, failureText, withClient, WRITE_EXIT } from "../shared/cluster.ts";
 import { counted } from "../../system/platform/counted.ts";
-import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { COMMON } from "./shared.ts";
 import type { NODE } from "../shared/command.ts";
@@ -41,8 +40,8 @@ export function write(
   isLongTask = false,
 ): Promise<number> {
   const call = callOf(given);
-  return withClient(terminal, given, async (client, { explained }) => {
-    const outcome = await awaitWrite(explained(send(client, call)));
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
+    const outcome = await awaitWrite(explainIfSlow(send(client, call)));
     const isChosen = outcome.outcome === "chosen";
     terminal.print(
       given.json ? writeJson(outcome) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),
@@ -79,4 +78,9 @@ export function deletedText({ deletedCount, node }: Chosen): string {
 /** Names an existing lease in the outcome, as the library does for a new one. */
 export function withLease(outcome: KvWriteOutcome, lease: string | undefined): KvWriteOutcome {
   return outcome.outcome === "chosen" && lease !== undefined ? { ...outcome, lease } : outcome;
+}
+
+/** Returns the outcome of a write that was not sent, because the read before it has failed. */
+export function failedBeforeWrite({ outcome, reason }: Exclude<GetOutcome, { outcome: "value" }>): KvWriteOutcome {
+  return { outcome: outcome === "refused" ? "not_chosen" : "unknown", reason, node: null };
 }

@@ -4,7 +4,7 @@ import type { OutageCause, OutageMonitor } from "../../client/calls/outages.ts";
 import { within } from "../../system/platform/within.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { failureText } from "../shared/requests.ts";
+import { failureText } from "../shared/cluster.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /** Leaves time for a second attempt if a renewal fails. */

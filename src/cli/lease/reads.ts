@@ -4,10 +4,9 @@ import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { checkLease, COMMON } from "../kv/shared.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { callOf, failureText, reportFailedRead, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { keyField } from "../shared/listing.ts";
-import { failureText, reportFailedRead } from "../shared/requests.ts";
 
 const KEYS_PER_LINE = 3;
 
@@ -34,9 +33,9 @@ export const list: Command = command({
   const after = given.after === undefined ? "" : checkLease("--after", given.after);
   const maxKeys = json ? Infinity : KEYS_PER_LINE;
   const options = { ...callOf(given), details: true, maxKeys, limit, after };
-  return withClient(terminal, given, async (client, { explained }) => {
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
     const pages = client.kv.leasePages(options);
-    let page = (await explained(pages.next())).value!;
+    let page = (await explainIfSlow(pages.next())).value!;
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
     let count = 0;
     while (true) {
@@ -76,8 +75,8 @@ export const show: Command = command({
   help: [`${ESTIMATE} Exits with code 1 if the lease has ended. \`paxos kv get KEY --json\` names the lease of a key.`],
 }, (given, terminal) => {
   const options = { lease: checkLease("ID", given.ID), details: true, ...callOf(given) };
-  return withClient(terminal, given, async (client, { explained }) => {
-    const found = await explained(client.kv.leases(options));
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
+    const found = await explainIfSlow(client.kv.leases(options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const [lease] = found.leases;
     if (lease === undefined) {

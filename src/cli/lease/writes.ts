@@ -2,12 +2,11 @@ import type { PaxosClient } from "../../client/client.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { splitNote } from "../../system/security/lease_owner.ts";
 import { checkLease, COMMON, ttlOf } from "../kv/shared.ts";
-import { deletedText, type Send, withLease, write, writeJson } from "../kv/writes.ts";
+import { deletedText, failedBeforeWrite, type Send, withLease, write, writeJson } from "../kv/writes.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
-import { type Call, callOf, withClient } from "../shared/cluster.ts";
+import { awaitWrite, type Call, callOf, failureText, withClient, WRITE_EXIT } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, QUIET } from "../shared/command.ts";
 import { counted } from "../../system/platform/counted.ts";
-import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { keepAlive } from "./keep_alive.ts";
@@ -31,8 +30,8 @@ export const grant: Command = command({
   }
   const settings = { ttlMs: ttlOf("TTL", given.TTL), ...(name && { name }) };
   const options = callOf(given);
-  return withClient(terminal, given, async (client, { explained }) => {
-    const outcome = await awaitWrite(explained(client.kv.grant(settings, options)));
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
+    const outcome = await awaitWrite(explainIfSlow(client.kv.grant(settings, options)));
     if (given.json) terminal.print(writeJson(outcome));
     // Print a failure to standard error, so that a script does not take it for an ID.
     else if (outcome.outcome !== "chosen") terminal.note(failureText(outcome));
@@ -60,9 +59,7 @@ export const renew: Command = command({
   let ttlMs: number | undefined;
   const readAndRenew: Send = async (client, call) => {
     const found = await client.kv.leases({ lease, ...call });
-    if (found.outcome !== "value") {
-      return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
-    }
+    if (found.outcome !== "value") return failedBeforeWrite(found);
     ttlMs = found.leases[0]?.ttlMs;
     return await renewOnce(client, call);
   };

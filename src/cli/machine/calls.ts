@@ -11,7 +11,7 @@ import { quoted } from "../../system/platform/shell.ts";
 import { didYouMean } from "../../system/platform/spelling.ts";
 import { integerInRange, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { awaitWrite, failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
+import { awaitWrite, failureText, readInput, WRITE_EXIT } from "../shared/cluster.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { COMMON, type MachineSession, withMachine } from "./shared.ts";
 

@@ -1,5 +1,5 @@
 // What the subcommands of `paxos machine` have in common.
-import { orThrow, ReadError } from "../../backup/store_contents.ts";
+import { orThrow, ReadError, statusOrThrow } from "../../backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
@@ -8,10 +8,9 @@ import { failedQueryToJson } from "../../server/http/json.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
-import { type Call, callOf, TIMEOUT, withClient } from "../shared/cluster.ts";
+import { type Call, callOf, reportFailedRead, TIMEOUT, withClient } from "../shared/cluster.ts";
 import { CONNECTION, connectionOf, JSON_OUTPUT, NODE } from "../shared/command.ts";
-import { reportFailedRead } from "../shared/requests.ts";
-import { asTyped, quoted } from "../shared/self.ts";
+import { quoted, withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 export const COMMON = { ...JSON_OUTPUT, ...NODE, ...TIMEOUT, ...CONNECTION } as const;
@@ -52,7 +51,7 @@ export class MachineSession {
   /** Suggests another subcommand, for the same cluster. */
   suggest(purpose: string, ...words: string[]): void {
     const line = commandLine(`machine ${words.map(quoted).join(" ")}`.trim(), connectionOf(this.given));
-    if (!this.given.json) this.note(`${purpose}: ${asTyped(line)}`);
+    if (!this.given.json) this.note(`${purpose}: ${withProgramName(line)}`);
   }
 
   note(text: string): void {
@@ -67,12 +66,11 @@ export function withMachine(
   use: (session: MachineSession) => Promise<number>,
 ): Promise<number> {
   const call = callOf(given);
-  return withClient(terminal, given, async (client, { explained }) => {
+  return withClient(terminal, given, async (client, { explainIfSlow }) => {
     try {
       // Any other cluster would store a command as its unnamed value. The read finds a node that is up to date.
-      const { node } = orThrow(await explained(client.get({ ...call, key: client.probeKey })));
-      const status = await client.status(node, call);
-      if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
+      const { node } = orThrow(await explainIfSlow(client.get({ ...call, key: client.probeKey })));
+      const status = await statusOrThrow(client, node, call);
       if (status.machine === undefined) {
         throw new ReportedError("This cluster runs no state machine. For its keys, use `paxos kv`.");
       }

@@ -9,7 +9,7 @@ import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Given, refuseSeveral } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
+import { awaitWrite, failureText, WRITE_EXIT } from "../shared/cluster.ts";
 import { formatTable } from "../shared/listing.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { COMMON, LIMIT, limitOf, type MachineSession, withMachine } from "./shared.ts";

@@ -7,9 +7,8 @@ import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "..
 import { Members } from "../../store/members.ts";
 import { revisionAt, type Row } from "../../store/steps.ts";
 import { segmentOfPage, type Survivor } from "../../system/storage/recovery.ts";
-import { withoutIndexRows } from "../../backup/index_rows.ts";
+import { firstMachineItem, headerProblem, machineOf, withoutIndexRows } from "../../backup/machine_header.ts";
 import { type Backup, type Item, quotaFor, type ReadOptions } from "../../backup/item.ts";
-import { firstOfMachine, headerProblem, machineOf } from "../../backup/machine_header.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../../store/rows/row.ts";
 import { REFUSALS } from "../../store/refusals.ts";
 
@@ -23,7 +22,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   const refuse = (problem: string | null | undefined) => {
     if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
   };
-  const header = firstOfMachine(backup);
+  const header = firstMachineItem(backup);
   refuse(headerProblem(backup.origin, header));
   const runs = machineOf(header);
   const machine = runs !== null && backup.origin.backup_machine !== undefined && { runs };

@@ -13,7 +13,7 @@ import { commandLine, unresponsiveMembers } from "../../client/diagnosis/finding
 import { askNodes } from "../../client/diagnosis/reports.ts";
 import { describeSecrets, secretUses } from "../../client/diagnosis/secret_uses.ts";
 import { replaceFile } from "../shared/replace_file.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 import { fingerprintsOf, lockoutsAfter, secretsAfter, type Step, STEPS } from "./steps.ts";
 
 const NO_SECRET: Secrets = { ring: [null], allowsSigned: true };
@@ -70,7 +70,7 @@ export const secret: Command = command({
     if (secretFile === undefined) print(`${howToName(source)} everywhere, and restart them one at a time`);
     if (step === "add" || step === "promote") {
       const next = `secret ${step === "add" ? "promote" : "retire"} ${fingerprints[1]}`;
-      print(`then: ${asTyped(commandLine(next, { config: given.config }))}`);
+      print(`then: ${withProgramName(commandLine(next, { config: given.config }))}`);
     }
     return EXIT.done;
   });

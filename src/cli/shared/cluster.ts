@@ -1,7 +1,13 @@
 // Functions for commands that talk to a cluster.
 import { ROUTER } from "../../client/api/on_behalf.ts";
+import {
+  type CallOptions,
+  type ClientOptions,
+  type GetOutcome,
+  PaxosClient,
+  type ProposeOutcome,
+} from "../../client/client.ts";
 import type { Router } from "../../client/routing/router.ts";
-import { type CallOptions, type ClientOptions, PaxosClient } from "../../client/client.ts";
 import {
   applicationConfiguration,
   type ClusterConfiguration,
@@ -11,13 +17,14 @@ import {
 } from "../../system/config/configuration.ts";
 import { ENVIRONMENT_SOURCE, textOf } from "../../system/config/environment.ts";
 import { UsageError } from "../../system/platform/errors.ts";
+import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
 import { platform } from "../../system/platform/platform.ts";
-import { type Connection, EXIT, nodeOf } from "./command.ts";
-import { refuseSeveral, timeoutMs } from "./arguments.ts";
-import { asTyped } from "./self.ts";
-import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
-import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { refuseSeveral, timeoutMs } from "./arguments.ts";
+import { type Connection, EXIT, nodeOf } from "./command.ts";
+import { withProgramName } from "./self.ts";
+import { onStopSignal } from "./signals.ts";
+import type { Terminal } from "./terminal.ts";
 
 export const TIMEOUT = { "timeout TIME": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
 export const WRITE_TIMEOUT = {
@@ -34,7 +41,7 @@ const NOTICE_DELAY_MS = 500;
 export interface ClientContext {
   readonly configuration: ClusterConfiguration;
   /** Waits for an outcome. If that takes longer than a second, prints the reason once. */
-  explained<T>(outcome: Promise<T>): Promise<T>;
+  explainIfSlow<T>(outcome: Promise<T>): Promise<T>;
 }
 
 /**
@@ -64,12 +71,12 @@ export async function withClient<T>(
     if (book.isUnresolved(node) && !await book.find(node)) {
       terminal.note(`warning: the host name of node ${node} does not resolve`);
     }
-    const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
+    const explainIfSlow = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
     // With --json, scripts may parse the last line of standard error.
     using others = client.nodes.includes(node) && !json
       ? new (await import("./other_nodes.ts")).OtherNodes(client, node)
       : null;
-    const result = await use(client, { configuration, explained });
+    const result = await use(client, { configuration, explainIfSlow });
     if (result === EXIT.unknown && others?.suggestion) terminal.note(escapeForTerminal(others.suggestion));
     return result;
   } finally {
@@ -133,7 +140,7 @@ async function explainWait<T>(
     if (!isWaiting) return;
     const missing = missingConfiguration(reports, configuration);
     for (const reason of [...reasonsToWait(reports), ...missing === null ? [] : [missing]]) {
-      terminal.note(escapeForTerminal(asTyped(reason)));
+      terminal.note(escapeForTerminal(withProgramName(reason)));
     }
   });
   try {
@@ -142,4 +149,47 @@ async function explainWait<T>(
     isWaiting = false;
     stopTimer();
   }
+}
+
+export const WRITE_EXIT = { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown } as const;
+
+/** The file names that mean standard input. Deno would open /dev/stdin only with `--allow-all`. */
+export const STANDARD_INPUT: readonly string[] = ["-", "/dev/stdin"];
+
+type Unknown = Extract<ProposeOutcome, { outcome: "unknown" }>;
+
+/** Awaits the outcome of a write. Returns `unknown` on a stop signal. */
+export async function awaitWrite<T extends ProposeOutcome>(outcome: Promise<T>): Promise<T | Unknown> {
+  const { promise, resolve } = Promise.withResolvers<Unknown>();
+  const reason = "interrupted; the value may still be chosen";
+  const removeListeners = onStopSignal(() => resolve({ outcome: "unknown", reason, node: null }));
+  return await Promise.race([outcome, promise]).finally(removeListeners);
+}
+
+/**
+ * Formats a failed read or write, such as `not chosen: REASON`. `Terminal` escapes direction marks where it writes to a
+ * terminal.
+ */
+export function failureText(
+  { outcome, reason, data }: Readonly<{ outcome: string; reason: string; data?: unknown }>,
+): string {
+  const details = data === undefined ? "" : `, data ${JSON.stringify(data)}`;
+  return escapeLine(`${outcome.replace("_", " ")}: ${reason}${details}`, false);
+}
+
+/** Prints why a read failed, and returns the exit code. */
+export function reportFailedRead(found: Exclude<GetOutcome, { outcome: "value" }>, terminal: Terminal): number {
+  terminal.note(failureText(found));
+  return found.outcome === "refused" ? EXIT.no : EXIT.unknown;
+}
+
+/** Reads all of standard input. `what` names its content, such as "a value". */
+export async function readInput(terminal: Terminal, what: string, maxBytes: number): Promise<Uint8Array> {
+  const bytes = await terminal.readInput(maxBytes);
+  if (bytes === null) {
+    const advice = what === "a value" ? "to set the empty value, write '' for VALUE" : `pipe ${what} into it`;
+    throw new UsageError(`standard input is closed; ${advice}`);
+  }
+  if (bytes.length <= maxBytes) return bytes;
+  throw new UsageError(`standard input exceeds the limit of ${maxBytes} bytes for ${what}`);
 }

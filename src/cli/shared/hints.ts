@@ -2,7 +2,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { ConfigurationError, detailOf, ignoreErrors } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
-import { asTyped, quoted } from "./self.ts";
+import { quoted, withProgramName } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
 import { BRIEF_STATUS } from "../../protocol/requests.ts";
 
@@ -43,7 +43,9 @@ export function hintPrefix(verb: string, key: string | undefined, terminal: Term
   if (prefix === undefined) return;
   const words = [asArgument(prefix), ...verb === "list" ? [] : ["--prefix"]];
   const line = `paxos kv ${verb} ${(prefix.startsWith("-") ? words.reverse() : words).join(" ")}`;
-  terminal.note(escapeForTerminal(asTyped(`${key} names one key. For all keys that begin with ${prefix}: ${line}`)));
+  terminal.note(
+    escapeForTerminal(withProgramName(`${key} names one key. For all keys that begin with ${prefix}: ${line}`)),
+  );
 }
 
 /** Notes the text if the node runs a state machine, whose users may take an ordinary key for one of its calls. */
@@ -56,7 +58,7 @@ export async function hintIfMachine(
   const status = await client.status(node, { ...BRIEF_STATUS, timeoutMs: 1000 }).catch(() => null);
   if (!status?.machine) return;
   const note = typeof text === "string" ? text : await text().catch(() => null);
-  if (note !== null) terminal.note(escapeForTerminal(asTyped(note)));
+  if (note !== null) terminal.note(escapeForTerminal(withProgramName(note)));
 }
 
 /** Says that `@FILE` is stored as text, because Consul and curl read the file. */

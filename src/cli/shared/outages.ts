@@ -26,7 +26,7 @@ export function outageLimit(time: string | undefined): Pick<ClientOptions, "maxO
  * Like `withClient`, for a command that runs until `signal` aborts. Such a command often starts at boot, before DNS
  * works, so it waits for DNS as long as for a quorum. If the name server denies the names, it still fails at once.
  */
-export async function withLastingClient(
+export async function withLongRunningClient(
   terminal: Terminal,
   given: Connection,
   use: (client: PaxosClient, context: ClientContext) => Promise<number>,

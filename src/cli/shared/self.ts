@@ -90,6 +90,6 @@ function isInCheckout(): boolean {
 }
 
 /** Replaces `paxos` in suggested commands with `programName()`. */
-export function asTyped(text: string): string {
+export function withProgramName(text: string): string {
   return text.replace(/(^ *|: |[`(])paxos (?=[a-z<])/gm, `$1${programName()} `);
 }

@@ -49,7 +49,7 @@ function bytesFor(isTerminal: boolean, data: string | Uint8Array): Uint8Array {
   return encoder.encode(renderForTerminal(typeof data === "string" ? data : new TextDecoder().decode(data)));
 }
 
-async function writeAll(stream: Pick<Deno.FsFile, "write">, bytes: Uint8Array): Promise<void> {
+export async function writeAll(stream: Pick<Deno.FsFile, "write">, bytes: Uint8Array): Promise<void> {
   for (let written = 0; written < bytes.length;) written += await stream.write(bytes.subarray(written));
 }
 

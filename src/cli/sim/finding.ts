@@ -1,15 +1,18 @@
-// Shrinks and reports a failing seed.
+// Shrinks a failing seed, and reports the result of the storms, as text or for `--json`.
 import { encodeRun } from "../../learn/lab/link.ts";
 import { runOf } from "../../learn/lab/model/recordings.ts";
+import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Bug } from "../../sim/bugs/bug.ts";
+import { findBug } from "../../sim/bugs/index.ts";
 import type { Style } from "../../sim/report/diagram.ts";
-import { record, type Schedule } from "../../sim/shrink/schedule.ts";
+import { tellStory } from "../../sim/report/story.ts";
 import { replay } from "../../sim/shrink/replay.ts";
+import { record, type Schedule } from "../../sim/shrink/schedule.ts";
 import { MAX_REPLAYED_EVENTS, shrinkInSteps, type Shrunk, type Steps } from "../../sim/shrink/shrink.ts";
 import type { Subject } from "../../sim/storms/subject.ts";
-import { tellStory } from "../../sim/report/story.ts";
-import { asTyped, quoted } from "../shared/self.ts";
-import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
+import { colours, escapeForTerminal } from "../../system/platform/escape.ts";
+import { quoted, withProgramName } from "../shared/self.ts";
+import type { Terminal } from "../shared/terminal.ts";
 import { nextTurn, type SeedOutcome, type SimJob } from "./job.ts";
 
 /** A failing seed with its shrunk counterexample. */
@@ -25,14 +28,14 @@ export interface Finding extends SeedOutcome {
 const SLICE_MS = 50;
 
 /**
- * Runs the storm again and shrinks it, as long as `goesOn` returns true. That function receives the number of remaining
- * events.
+ * Runs the storm again and shrinks it, as long as `shouldContinue` returns true. That function receives the number of
+ * remaining events.
  */
 export async function shrinkFailure(
   outcome: SeedOutcome,
   subject: Subject,
   bug: Bug | undefined,
-  goesOn: (events: number) => boolean,
+  shouldContinue: (events: number) => boolean,
 ): Promise<Finding> {
   const { schedule } = withStubbedTimers(() => record(outcome.result.genes, subject));
   const finding = (shrunk: Shrunk | null, wasStopped: boolean): Finding => (
@@ -44,7 +47,7 @@ export async function shrinkFailure(
     if (done) return finding(value, false);
     if (performance.now() < pauseAtMs) continue;
     await nextTurn();
-    if (!goesOn(value)) return finding(null, true);
+    if (!shouldContinue(value)) return finding(null, true);
     pauseAtMs = performance.now() + SLICE_MS;
   }
 }
@@ -83,7 +86,7 @@ export function findingLines(
   subject: Subject,
   style: Style,
 ): string[] {
-  const command = asTyped(replayCommand(seed, job));
+  const command = withProgramName(replayCommand(seed, job));
   const title = `Seed ${seed} breaks a rule: ${nodes} nodes${bug === undefined ? "" : `, bug ${bug.name}`}.`;
   if (shrunk === null) {
     const next = wasStopped
@@ -104,5 +107,45 @@ export async function labCommand(
   if (shrunk === null || nodeFile !== null) return null;
   if (shrunk.schedule.events.some(({ act }) => act.kind === "deploy")) return null;
   const run = runOf(shrunk.schedule, { rule: bug, master, seed });
-  return asTyped(`paxos lab --run ${await encodeRun(run, run.last.index)}`);
+  return withProgramName(`paxos lab --run ${await encodeRun(run, run.last.index)}`);
+}
+
+/** The work done so far. */
+export interface Summary {
+  seeds: number;
+  events: number;
+  virtualMs: number;
+  last: SeedOutcome | null;
+  finding: Finding | null;
+  interrupted: boolean;
+}
+
+export function toJson({ seeds, events, virtualMs, finding }: Summary, job: SimJob, wallMs: number): unknown {
+  const violations = finding === null ? [] : [{
+    seed: finding.seed,
+    kind: finding.result.violation!.kind,
+    message: finding.result.violation!.message,
+    replay: replayCommand(finding.seed, job),
+  }];
+  return { seeds, events, virtual_ms: Math.round(virtualMs), wall_ms: Math.round(wallMs), violations };
+}
+
+export function report(
+  { seeds, events, virtualMs, finding, interrupted }: Summary,
+  job: SimJob,
+  subject: Subject,
+  wallMs: number,
+  terminal: Terminal,
+): void {
+  const bug = findBug(job.bug ?? "");
+  const style = { escape: escapeForTerminal, ...colours(terminal.isInteractive, terminal.env("NO_COLOR")) };
+  for (const line of finding === null ? [] : [...findingLines(finding, job, bug, subject, style), ""]) {
+    terminal.print(line);
+  }
+  const done = `${seeds} seed${seeds === 1 ? "" : "s"}, ${events} events, ` +
+    `${(virtualMs / 60_000).toFixed(1)} virtual minutes in ${(wallMs / 1000).toFixed(1)} s`;
+  const end = interrupted ? ", interrupted" : "";
+  if (finding !== null) terminal.print(`${done}${end}: seed ${finding.seed} breaks a rule.`);
+  else if (job.bug === null) terminal.print(`${done}${end}: no rule was broken.`);
+  else terminal.print(`${done}${end}: the bug ${job.bug} was not found. More seeds may find it: --seeds N.`);
 }

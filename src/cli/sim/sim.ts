@@ -13,10 +13,9 @@ import { Progress } from "../shared/progress.ts";
 import { loadSubject, type SeedOutcome, type Seeds, type SimJob } from "./job.ts";
 import { reportDryRun } from "./dry_run_report.ts";
 import { type Shard, sweep } from "./pool.ts";
-import { type Finding, labCommand, shrinkFailure } from "./finding.ts";
+import { type Finding, labCommand, report, shrinkFailure, type Summary, toJson } from "./finding.ts";
 import { asyncWarnings, superHints } from "../../server/user_code/overrides.ts";
 import { blamingUserFile, runWarnings } from "./mistakes.ts";
-import { report, type Summary, toJson } from "./summary.ts";
 import { withPromiseLimit } from "./time_limit.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
@@ -201,7 +200,7 @@ async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }
   const summary: Omit<Summary, "interrupted"> = { seeds: 0, events: 0, virtualMs: 0, last: null, finding: null };
   using progress = new Progress();
   using stop = abortOnStopSignal();
-  const goesOn = (events: number) => {
+  const shouldContinue = (events: number) => {
     failed?.throwIfAborted();
     progress.show(`shrinking the run of seed ${summary.last?.seed}: ${events} events left`);
     return !stop.signal.aborted;
@@ -230,7 +229,7 @@ async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }
         // No more seeds are needed, and busy workers would slow shrinking down. A deploy takes too many events for the
         // search for a short run.
         if (job.bug === null || subject.earlierBuilds) await outcomes.return();
-        const next = await shrinkFailure(outcome, subject, bug, goesOn);
+        const next = await shrinkFailure(outcome, subject, bug, shouldContinue);
         if (summary.finding === null || lengthOf(next) < lengthOf(summary.finding)) summary.finding = next;
         if (job.bug === null || lengthOf(summary.finding) <= SHORT_RUN_EVENTS) break;
       }

@@ -10,7 +10,7 @@ import { counted } from "../../system/platform/counted.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { group } from "../shared/group.ts";
-import { asTyped } from "../shared/self.ts";
+import { withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { applicationWriter, editTokens } from "./files.ts";
 import { ALL_TIMERS } from "../../machine/timers/timer_rows.ts";
@@ -114,7 +114,7 @@ const rotate: Command = command({
   const secret = newToken();
   update(given, terminal, (entry) => ({ ...entry, sha256: [...entry.sha256, hashOf(secret)] }), secret);
   const next = `paxos token retire ${given.NAME}${given.file === undefined ? "" : ` --file ${quoted(given.file)}`}`;
-  terminal.note(`copy it to all nodes, give the application its new token, then: ${asTyped(next)}`);
+  terminal.note(`copy it to all nodes, give the application its new token, then: ${withProgramName(next)}`);
   return EXIT.done;
 });
 

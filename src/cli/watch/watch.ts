@@ -8,11 +8,10 @@ import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { hintIfMachine, hintKey, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
-import { MAX_OUTAGE, noteOutages, outageLimit, withLastingClient } from "../shared/outages.ts";
+import { MAX_OUTAGE, noteOutages, outageLimit, withLongRunningClient } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { handlerOf } from "./handler.ts";
-import { onStdoutClosed } from "../shared/stdio.ts";
+import { handlerOf, onStdoutClosed } from "./handler.ts";
 import { environmentOf, Runner } from "./runner.ts";
 import { PROCESS_OPTIONS } from "./scope.ts";
 import { warnIfInit } from "../shared/child.ts";
@@ -62,7 +61,7 @@ export const watch: Command = command({
   hintPrefix("watch", key, terminal);
   using end = abortOnStopSignal();
   const { signal } = end;
-  return await withLastingClient(terminal, given, async (client, { explained }) => {
+  return await withLongRunningClient(terminal, given, async (client, { explainIfSlow }) => {
     using _ = noteOutages(client, terminal, node);
     const target = { ...(node && { node }), signal };
     if (key !== undefined && isQuery(key)) {
@@ -87,7 +86,7 @@ export const watch: Command = command({
     const options = { ...target, ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
     const watched = watchAcrossRecovery(client, options);
     using _reader = onStdoutClosed(() => end.abort());
-    let next = await explained(watched.next());
+    let next = await explainIfSlow(watched.next());
     while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
     return EXIT.done;
   }, { ...limit, signal }).catch(hintKey("watch", node, given.key));

@@ -59,19 +59,19 @@ export class PriorState {
     const target = { key: selectionOf(operations).key, prefix: true };
     this.#cursor = new ChangeCursor(options.client, target, revisionAt(instanceNumber) - 1);
     this.#clusterId = options.node.state.clusterId;
-    let room = MAX_LIST_BYTES;
+    let bytesLeft = MAX_LIST_BYTES;
     for (const [index, { verb, key }] of operations.entries()) {
       if (DELETES.includes(verb)) continue;
       const row = rows.get(key);
       this.#rows.set(key, row);
       if (!GETS.includes(verb)) continue;
       if (verb === "get-tree") this.#prefixes.push(key);
-      const found = take(verb === "get-tree" ? rows.withPrefix(key) : row ? [row] : [], Infinity, room);
-      if (found.next !== undefined || room < 0) throw resultsTooLarge();
-      room -= found.bytes;
+      const found = take(verb === "get-tree" ? rows.withPrefix(key) : row ? [row] : [], Infinity, bytesLeft);
+      if (found.next !== undefined || bytesLeft < 0) throw resultsTooLarge();
+      bytesLeft -= found.bytes;
       // A read also returns what earlier operations of the transaction have written, so count those values too.
       for (const earlier of operations.slice(0, index)) {
-        if (verb === "get-tree" ? earlier.key.startsWith(key) : earlier.key === key) room -= earlier.value.length;
+        if (verb === "get-tree" ? earlier.key.startsWith(key) : earlier.key === key) bytesLeft -= earlier.value.length;
       }
       for (const row of found.items) this.#rows.set(row[0], row);
     }

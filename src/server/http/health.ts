@@ -65,7 +65,7 @@ export class Health {
     // the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
-    const unusable = noUsableFile(status);
+    const unusable = noUsableBuild(status);
     if (unusable !== undefined) return text(503, [this.#reason(unusable), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
     // Nor does a halted migration that leaves the machine open.
@@ -105,7 +105,7 @@ export class Health {
       return text(503, this.#reason({ code: "other_protocol", ...obstacle }, obstacle.next), TRY_AGAIN);
     }
     const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
-    const unusable = isReady && check === "serving" && noUsableFile(status);
+    const unusable = isReady && check === "serving" && noUsableBuild(status);
     if (unusable) return text(503, this.#reason(unusable, unusable.next), TRY_AGAIN);
     if (isReady && check === "serving" && status.machine?.serving === false) {
       const versions =
@@ -164,7 +164,7 @@ function awaitsUpgradeOfPeers({ members, peers, troubles }: StatusResult, self: 
   return toUpgrade.length > 0 && 2 * members.filter(({ name }) => running.includes(name)).length > members.length;
 }
 
-function noUsableFile({ refusals }: StatusResult): FindingReport | undefined {
+function noUsableBuild({ refusals }: StatusResult): FindingReport | undefined {
   return refusals?.find(({ code }) => code === "no_usable_file");
 }
 

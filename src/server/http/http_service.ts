@@ -3,7 +3,7 @@ import { drain } from "../../client/calls/drain.ts";
 import { lacksIpv6 } from "../../system/net/addresses.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
 import { connectionMemory, isIntact, surplusMemory } from "./node_view.ts";
-import { ConnectionLimit, freeFiles } from "./connections/connection_limit.ts";
+import { ConnectionLimit, countFreeDescriptors } from "./connections/connection_limit.ts";
 import type { Exchange } from "./connections/exchange.ts";
 import { certificateFor, HttpListener } from "./connections/listener.ts";
 import { type HttpAddress, urlOf } from "./http_address.ts";
@@ -38,7 +38,7 @@ export class HttpService {
     this.#router = router;
     this.client = router.client;
     const { host } = (address ?? metricsAddress)!;
-    this.#connections = new ConnectionLimit(router.shares.connections, (atMost) => freeFiles(host, atMost));
+    this.#connections = new ConnectionLimit(router.shares.connections, (atMost) => countFreeDescriptors(host, atMost));
     router.isBoundByMemory = () => this.#connections.isBoundByMemory;
     try {
       if (address) this.#server = this.#listen(address, false);

@@ -26,7 +26,7 @@ export interface PoolOptions {
   /** Whether a claim is ended for another user even if it is not stalled, because it may last for minutes. */
   readonly preempts?: boolean;
   /** Called when a claim is refused or ended, with the user that has the most. */
-  readonly onShortage?: (largest: string | null, amount: number) => void;
+  readonly onExhausted?: (largest: string | null, amount: number) => void;
   readonly now?: () => number;
 }
 
@@ -168,12 +168,12 @@ export class Pool {
   }
 
   /**
-   * Reports a shortage, and blames the largest user only if it has more than `unowned`: the amount in use outside all
-   * claims.
+   * Reports that the pool is full, and blames the largest user only if it has more than `unowned`: the amount in use
+   * outside all claims.
    */
   report(unowned = 0): null {
     const { user = null, used = 0 } = this.#largest() ?? {};
-    this.options.onShortage?.(used > unowned ? user : null, used);
+    this.options.onExhausted?.(used > unowned ? user : null, used);
     return null;
   }
 }

@@ -62,7 +62,7 @@ export function createShares(
   isBoundByMemory: () => boolean = () => false,
 ): Shares {
   const pools = Object.entries(RESOURCES).map(([resource, options]) => {
-    const onShortage = (user: string | null, amount: number): void => {
+    const onExhausted = (user: string | null, amount: number): void => {
       const { what, next } = resource === "connections" && isBoundByMemory() ? CONNECTION_MEMORY : options;
       const isToken = user !== null && user !== OTHERS && user !== MONITORING;
       const who = isToken ? `token ${user}` : user === OTHERS ? "clients without a named token" : "monitoring";
@@ -73,7 +73,7 @@ export function createShares(
       const text = `node ${node} has run out of ${what}${held}`;
       refusals.add({ code: `out_of_${resource as Resource}`, ...(isToken && { token: user }), text, next });
     };
-    const pool: Pool = new Pool({ ...options, onShortage });
+    const pool: Pool = new Pool({ ...options, onExhausted });
     return [resource, pool];
   });
   return Object.fromEntries(pools);

@@ -3,7 +3,7 @@ import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { instanceAbove } from "../../node/execution/watch/change_reader.ts";
 import type { History } from "../../store/rows/history.ts";
 import type { Violation } from "../world/events.ts";
-import { AMPLE_WEIGHT } from "../world/logging.ts";
+import { UNLIMITED_WEIGHT } from "../world/logging.ts";
 import type { Checker, Running } from "./checker.ts";
 
 /** No workload writes below this prefix. */
@@ -58,7 +58,7 @@ export class ResumptionChecker implements Checker {
   saved(name: string, { log }: NodeState): Violation | null {
     if (this.#hosts.get(name)?.isCloned) return null;
     const observed = this.#observed.get(name);
-    if (observed === undefined || log === undefined || observed.node.sizes.kept !== AMPLE_WEIGHT) return null;
+    if (observed === undefined || log === undefined || observed.node.sizes.kept !== UNLIMITED_WEIGHT) return null;
     const { node, history, log: before } = observed;
     observed.log = log;
     // A new log begins without the earlier changes.

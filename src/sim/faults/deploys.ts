@@ -66,6 +66,6 @@ export function unfinishedMigration(hosts: readonly Host[]): string | null {
 }
 
 /** Returns whether a migration has halted at the quota, as it should. Only an operator can then make room. */
-export function lacksRoomToMigrate({ node }: Host): boolean {
+export function isMigrationOverQuota({ node }: Host): boolean {
   return causeOfCode(machineRuntimeOf(node)?.rollout.failures.current?.code) === "no_room";
 }

@@ -25,7 +25,7 @@ export interface Bounds {
 }
 
 /** A reachability condition. Some state must satisfy it, or the model passes vacuously. */
-export interface Sometimes {
+export interface ReachabilityCondition {
   readonly name: string;
   readonly holds: (nodes: readonly Facts[], verdict: Verdict) => boolean;
 }
@@ -43,7 +43,7 @@ export interface Plan {
   /** Returns the class of the nodes, with a planted bug if there is one. */
   readonly compose: (plan: Plan, bug: Bug | null) => NodeClass;
   /** Reachability conditions for three nodes. Other cluster sizes use only the first. */
-  readonly sometimes: readonly Sometimes[];
+  readonly sometimes: readonly ReachabilityCondition[];
 }
 
 /** A cluster to explore. */

@@ -90,17 +90,17 @@ export function traceStorm(
   return result;
 }
 
-/** Plays a schedule and writes its trace line by line. `head` is the first line. */
+/** Plays a schedule and writes its trace line by line. `header` is the first line. */
 export function traceSchedule(
   schedule: Schedule,
   subject: Subject,
-  head: Readonly<Record<string, unknown>>,
+  header: Readonly<Record<string, unknown>>,
   violation: Violation | null,
   write: (line: string) => void,
 ): void {
   const run = new Replay(schedule, subject);
   const states = new States(run.world);
-  write(JSON.stringify({ trace: TRACE_FORMAT, ...head, ...clusterToJson(schedule) }));
+  write(JSON.stringify({ trace: TRACE_FORMAT, ...header, ...clusterToJson(schedule) }));
   let count = 0;
   for (const event of schedule.events) {
     const { act, atMs } = run.step(event) ?? event;

@@ -6,7 +6,7 @@ import type { Member } from "../../store/members.ts";
 import { APPLICATION, type Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
 import { CALL_MS, type Host } from "../world/host.ts";
-import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
+import { finalDeploys, isMigrationOverQuota, unfinishedMigration } from "../faults/deploys.ts";
 import { StatusCheck } from "../checkers/reports.ts";
 import { resumeBootstrap, wipeStrandedMembers } from "../faults/bootstrap.ts";
 import {
@@ -98,7 +98,7 @@ export class LivenessPhase implements Scheduler {
     // A majority of the disks is lost for good. Only safety can be checked.
     if ([...world.hosts.values()].some(({ volume }) => volume !== null)) return;
     if (!this.#hasQuorum()) return this.#checkRemovals();
-    const isExcused = () => [...world.hosts.values()].some(lacksRoomToMigrate);
+    const isExcused = () => [...world.hosts.values()].some(isMigrationOverQuota);
     const migration = () => this.subject.earlierBuilds ? unfinishedMigration(this.#healthyHosts()) : null;
     const isOver = () => isExcused() || (this.#driveWrites() && migration() === null && this.#converged());
     const lastEvent = world.events + RECOVERY_LIMIT_EVENTS;

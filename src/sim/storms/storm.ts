@@ -12,7 +12,7 @@ import { CustomCommands } from "./custom_commands.ts";
 import { drawIndependentFaults } from "./independent_faults.ts";
 import { drawCreateRequests, drawInterruptions, drawLosses } from "../faults/bootstrap.ts";
 import { drawDeploys } from "../faults/deploys.ts";
-import { drawRefills } from "../faults/refills.ts";
+import { drawLogFaults } from "../faults/log_faults.ts";
 import { SlowLinks } from "../faults/slow_links.ts";
 import { drawFastProfile, drawStreams, eventOf } from "../faults/steady_load.ts";
 import { FaultInjector } from "../faults/injector.ts";
@@ -184,7 +184,12 @@ export class Storm implements Scheduler {
   }
 
   #planRefills(seed: number, span: Span): Plan["faults"] {
-    const { writesAtMs, faults } = drawRefills(new Random(seed, 98), this.nodes, span, this.#profile.delayMs("A", "B"));
+    const { writesAtMs, faults } = drawLogFaults(
+      new Random(seed, 98),
+      this.nodes,
+      span,
+      this.#profile.delayMs("A", "B"),
+    );
     for (const atMs of writesAtMs) this.#workload.planWrite(atMs);
     return faults;
   }

@@ -91,7 +91,7 @@ export interface Subject {
 }
 
 /**
- * One file of a state machine.
+ * One deployable version of the code of a state machine.
  *
  * @internal
  */

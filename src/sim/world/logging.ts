@@ -21,10 +21,10 @@ export interface Logging {
 }
 
 /** A history weight that no storm reaches. */
-export const AMPLE_WEIGHT = 100_000_000;
+export const UNLIMITED_WEIGHT = 100_000_000;
 
 /** The thresholds of a server. A schedule is saved as JSON, so none may be infinite. */
-export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT } };
+export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: UNLIMITED_WEIGHT } };
 
 /** Draws small thresholds. For scale, one write weighs about 320, and one key in a page 120. */
 export function drawLogging(
@@ -43,8 +43,8 @@ export function drawLogging(
       unasked: random.pick([0, 400, 2000]),
       segment,
       tail: segment * random.pick([1, 3, 20]),
-      kept: random.pick([0, 0, AMPLE_WEIGHT]),
-      history: random.pick([400, 1500, AMPLE_WEIGHT]),
+      kept: random.pick([0, 0, UNLIMITED_WEIGHT]),
+      history: random.pick([400, 1500, UNLIMITED_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
       ...(hasBulkWork && { pageWrites: random.pick([1, 2, 4, 12]) }),
       // Only calls that are known to be quick join a batch or an action's report, and a storm has too few to show that.

@@ -1,6 +1,6 @@
 import type { StoryEvent } from "../../../src/learn/exercises/story.ts";
 import { MARKS } from "../../../src/learn/exercises/wording.ts";
-import { type Chart, isStop } from "../../../src/learn/lab/diagram/chart.ts";
+import { type Chart, isRewindPoint } from "../../../src/learn/lab/diagram/chart.ts";
 import { collide, cornersOf, wrap } from "../../../src/learn/lab/diagram/labels.ts";
 import { layOut } from "../../../src/learn/lab/diagram/layout.ts";
 import { chartOfRun, withoutIdle } from "../../../src/learn/lab/diagram/run_chart.ts";
@@ -252,6 +252,6 @@ Deno.test("a lease spans each lane until it ends for that node, first for the ma
     chart.events.find(({ note }) => note === "lease B ends")!.atMs,
     atMs + nodes.get("B")!.knownLease!.leftMs,
   );
-  assert(chart.events.some((event) => isStop(event) && event.description.includes("B: lease B ends")));
+  assert(chart.events.some((event) => isRewindPoint(event) && event.description.includes("B: lease B ends")));
   assert(chartOfRun(run.moments, PAXOS_VISIBILITY).events.every(({ lease }) => lease === undefined));
 });

@@ -11,11 +11,11 @@ function setUp(files: number) {
   const world = { nowMs: 0, files, measurements: 0, shortages: 0 };
   const open = new Set<Admitted>();
   const now = () => world.nowMs;
-  const pool = new Pool({ limit: Infinity, preempts: true, now, onShortage: () => world.shortages++ });
-  const freeFiles = (atMost: number) => (world.measurements++, Math.min(atMost, world.files - open.size));
-  const limit = new ConnectionLimit(pool, freeFiles, now);
+  const pool = new Pool({ limit: Infinity, preempts: true, now, onExhausted: () => world.shortages++ });
+  const countFreeDescriptors = (atMost: number) => (world.measurements++, Math.min(atMost, world.files - open.size));
+  const limit = new ConnectionLimit(pool, countFreeDescriptors, now);
   const accept = () => {
-    if (!limit.makeRoom()) return null;
+    if (!limit.reserveSlot()) return null;
     const link: Admitted = limit.admit(ADDRESS, () => open.delete(link));
     open.add(link);
     return link;

@@ -52,7 +52,7 @@ Deno.test("a token that leaks connections is named, and only its own are closed 
   const limit: ConnectionLimit = new ConnectionLimit(connections, (atMost) => atMost);
   limit.limitMemory(100 * MB);
   for (const user of ["b", ...Array(300).fill("a"), "b"]) {
-    assert(limit.makeRoom());
+    assert(limit.reserveSlot());
     const link: Admitted = limit.admit({ transport: "tcp", hostname, port: 1 }, () => {});
     link.idleSinceMs -= 2 * STALL_MS;
     link.charge(MB);

@@ -31,7 +31,7 @@ class Claim {
 function setUp(options: PoolOptions) {
   const time = new Scheduler(1);
   const shortages: [string | null, number][] = [];
-  const pool = new Pool({ ...options, onShortage: (user, amount) => shortages.push([user, amount]) });
+  const pool = new Pool({ ...options, onExhausted: (user, amount) => shortages.push([user, amount]) });
   const take = (user: string, amount = 1) => {
     const claim = new Claim(user, amount);
     return claim.settle(pool.take(user, claim, amount));

@@ -1,5 +1,5 @@
 import { PLANS, STANDARD } from "../../../src/sim/model_checker/models.ts";
-import { modelOf, type Sometimes } from "../../../src/sim/model_checker/model.ts";
+import { modelOf, type ReachabilityCondition } from "../../../src/sim/model_checker/model.ts";
 import { Search } from "../../../src/sim/model_checker/search.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import type { Slip } from "../../../src/sim/bugs/bug.ts";
@@ -53,7 +53,7 @@ longTest("allowing more crashes enlarges the state space", () => {
 });
 
 longTest("the bootstrap model creates a cluster for each combination of storage IDs, but only once they exist", () => {
-  const early: Sometimes = {
+  const early: ReachabilityCondition = {
     name: "too early",
     holds: (nodes) => nodes[2]!.losses === 0 && nodes.some(({ created }) => created.join().includes('"c1"')),
   };

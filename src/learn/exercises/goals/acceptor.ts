@@ -3,7 +3,16 @@ import { BASIC } from "../parts.ts";
 import { crash, FIVE_NODES, isolate, lose, planOf, request, requests } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
-import { finishes, late, messagesPerDecision, needless, safe, slowest, survivesDuel, unanswered } from "./shared.ts";
+import {
+  findLateAnswer,
+  findUnansweredRequest,
+  finishes,
+  messagesPerDecision,
+  needlessMessages,
+  safe,
+  slowest,
+  survivesDuel,
+} from "./shared.ts";
 
 const nacks = ({ sendings }: Run) => sendings.filter(({ type }) => type === "nack");
 
@@ -19,8 +28,8 @@ export const ACCEPTOR_GOALS: readonly Goal[] = forParts(BASIC, [
       ["promise", "accepted"].map((type) => planOf(3000, [crash("C", 0), request(0, "A", 0), lose(type, "B", "A")])),
     problem: (run) =>
       nacks(run).length === 0
-        ? unanswered(run)
-        : needless("The only proposer got a nack, and had to start again.", nacks(run), Infinity),
+        ? findUnansweredRequest(run)
+        : needlessMessages("The only proposer got a nack, and had to start again.", nacks(run), Infinity),
     cost: { of: (run) => nacks(run).length, describe: (count) => `${count} ${count === 1 ? "nack" : "nacks"}` },
   },
   {
@@ -29,7 +38,7 @@ export const ACCEPTOR_GOALS: readonly Goal[] = forParts(BASIC, [
     hint: "A nack should tell the proposer which ID it has to beat.",
     plans: () => [planOf(30_000, [isolate("C", 0, 1500), ...requests(20, ["A"], 0, 50), request(20, "C", 10_000)])],
     problem(run) {
-      const problem = late(run, 200);
+      const problem = findLateAnswer(run, 200);
       return problem && { ...problem, ...(run.requests[19]?.tookMs != null && { fromMs: 10_000 }) };
     },
     cost: { of: slowest, describe: describeTime },

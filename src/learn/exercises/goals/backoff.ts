@@ -5,7 +5,7 @@ import type { GoalDefinition } from "../goal.ts";
 import { after, crash, isolate, type Plan, planOf, request, seeded, type Step } from "../plan.ts";
 import type { Run, RunEvent } from "../run.ts";
 import { describeTime } from "../wording.ts";
-import { late, MINUTE_MS, slowest } from "./shared.ts";
+import { findLateAnswer, MINUTE_MS, slowest } from "./shared.ts";
 
 const ROUNDS = 15;
 const ROUND_MS = 10_000;
@@ -48,7 +48,7 @@ export const RESETS_BACKOFF: GoalDefinition = {
   hint: "A long wait suits the duel that caused it. What should a new instance begin with?",
   plans: () => [contestThenCalm()],
   problem(run) {
-    const problem = late(run, LIMIT_MS, lastRound(run));
+    const problem = findLateAnswer(run, LIMIT_MS, lastRound(run));
     if (problem?.untilMs === undefined) return problem;
     const waited = describeTime(run.requests[1]!.tookMs ?? 0);
     const text = `${problem.text} After the first nack of the run, it had waited ${waited}.`;

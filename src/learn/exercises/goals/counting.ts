@@ -4,7 +4,7 @@ import { BASIC } from "../parts.ts";
 import { crash, delay, duplicate, FIVE_NODES, lose, type Plan, planOf, request, type Step } from "../plan.ts";
 import { findMiscount } from "../reply_sequences.ts";
 import { describeTime } from "../wording.ts";
-import { finishes, late, safe, slowest } from "./shared.ts";
+import { findLateAnswer, finishes, safe, slowest } from "./shared.ts";
 
 /** Only the first `count` nodes are running. */
 function among(count: number, nodes: readonly string[], steps: readonly Step[]): Plan {
@@ -50,7 +50,7 @@ export const COUNTING_GOALS: readonly Goal[] = forParts(BASIC, [
     rule: "two of three nodes, or three of five, decide in two round trips",
     hint: "The reply that completes the quorum may be the last one to arrive.",
     plans: () => [among(2, NODES, [request(0, "A", 0)]), among(3, FIVE_NODES, [request(0, "A", 0)])],
-    problem: (run) => late(run, 20),
+    problem: (run) => findLateAnswer(run, 20),
     cost: { of: slowest, describe: describeTime },
   },
   {
@@ -58,7 +58,7 @@ export const COUNTING_GOALS: readonly Goal[] = forParts(BASIC, [
     rule: "a duplicated or stale reply delays no decision",
     hint: "A reply that does not count must not erase those that do.",
     plans: strayReplies,
-    problem: (run) => late(run, 22),
+    problem: (run) => findLateAnswer(run, 22),
     cost: { of: slowest, describe: describeTime },
   },
 ]);

@@ -8,7 +8,7 @@ import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";
 import { ELECTED_MS, gapsAroundRenewal, MAX_DRIFT } from "./lease_gaps.ts";
 import { enumerateOutages } from "./lease_outages.ts";
-import { late, MINUTE_MS, needless, sentSince, slowest, tally, unlearned } from "./shared.ts";
+import { findLaggingNode, findLateAnswer, MINUTE_MS, needlessMessages, sentSince, slowest, tally } from "./shared.ts";
 
 const FAILOVER_MS = 7000;
 const STORM_SPAN_MS = 4 * LEASE_MS;
@@ -109,7 +109,7 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     storms: (seed) => seeded(60, (random) => leaseStorm(random, 3 * MINUTE_MS), seed),
     isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null && run.lagging.length === 0,
     problem(run) {
-      const behind = unlearned(run);
+      const behind = findLaggingNode(run);
       return missingMasterProblem(run) ??
         (behind && { ...behind, hint: "Does the chain still get every decision and every snapshot?" });
     },
@@ -158,7 +158,7 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     hint: "While its lease is fresh, the master proposes what super.nextEntry() returns.",
     plans: () => [planOf(ELECTED_MS + 5000, requests(20, [MASTER], ELECTED_MS, 200))],
     problem(run) {
-      const problem = missingMasterProblem(run) ?? late(run, 20);
+      const problem = missingMasterProblem(run) ?? findLateAnswer(run, 20);
       return problem && { fromMs: run.requests.find(({ tookMs }) => (tookMs ?? Infinity) > 20)?.atMs ?? 0, ...problem };
     },
     cost: { of: (run) => missingMasterProblem(run) ? Infinity : slowest(run), describe: describeTime },
@@ -171,7 +171,7 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     problem(run) {
       const sent = sentSince(run, ELECTED_MS);
       return missingMasterProblem(run) ??
-        (sent.length <= 600 ? null : needless(`An idle minute had ${tally(sent)}.`, sent, 0));
+        (sent.length <= 600 ? null : needlessMessages(`An idle minute had ${tally(sent)}.`, sent, 0));
     },
     cost: {
       of: (run) => missingMasterProblem(run) ? Infinity : sentSince(run, ELECTED_MS).length,

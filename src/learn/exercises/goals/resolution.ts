@@ -5,18 +5,18 @@ import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import { RESETS_BACKOFF, VARIES_BACKOFF } from "./backoff.ts";
 import {
+  findLaggingNode,
+  findLateAnswer,
+  findUnansweredRequest,
   finishes,
-  late,
   messagesPerDecision,
   MINUTE_MS,
-  needless,
+  needlessMessages,
   safe,
   sentSince,
   slowest,
   survivesDuel,
   tally,
-  unanswered,
-  unlearned,
 } from "./shared.ts";
 
 /** By then the timers that the nodes set at startup have expired, so none of them takes over by luck. */
@@ -51,7 +51,7 @@ export const RESOLUTION_GOALS: readonly Goal[] = forParts(BASIC, [
       const rival = [request(1, "C", 100), lose("prepare", "C", "A"), crash("C", 101)];
       yield* seeded(10, () => planOf(10_000, [...rival, request(0, "A", 110)]));
     },
-    problem: (run) => late(run, 500),
+    problem: (run) => findLateAnswer(run, 500),
     cost: { of: slowest, describe: describeTime },
   },
   {
@@ -66,11 +66,14 @@ export const RESOLUTION_GOALS: readonly Goal[] = forParts(BASIC, [
     },
     isOver: (run) => run.chosenCount > 0 && run.lagging.length === 0,
     problem: (run) =>
-      unanswered(run) ?? unlearned(run) ??
+      findUnansweredRequest(run) ?? findLaggingNode(run) ??
         (sinceCrash(run) <= TAKEOVER_MS
           ? null
           : { text: `They learned it ${describeTime(sinceCrash(run))} after the crash.` }),
-    cost: { of: (run) => unanswered(run) ?? unlearned(run) ? Infinity : sinceCrash(run), describe: describeTime },
+    cost: {
+      of: (run) => findUnansweredRequest(run) ?? findLaggingNode(run) ? Infinity : sinceCrash(run),
+      describe: describeTime,
+    },
   },
   survivesDuel("Each new ID cancels the attempt before it. No fixed wait suits both a fast and a slow network."),
   VARIES_BACKOFF,
@@ -85,7 +88,7 @@ export const RESOLUTION_GOALS: readonly Goal[] = forParts(BASIC, [
       planOf(IDLE_FROM_MS + MINUTE_MS, [request(0, "A", 100), request(1, "B", 100), isolate("C", 0, 1000)]),
     ],
     problem: (run) =>
-      unanswered(run) ?? (idleSendings(run).length === 0 ? null : needless(
+      findUnansweredRequest(run) ?? (idleSendings(run).length === 0 ? null : needlessMessages(
         `Nothing waited, yet an idle minute had ${tally(idleSendings(run))}.`,
         idleSendings(run),
         0,
@@ -105,8 +108,8 @@ export const RESOLUTION_GOALS: readonly Goal[] = forParts(BASIC, [
     problem(run) {
       const prepares = sentSince(run, 1100).filter(({ type, atMs }) => type === "prepare" && atMs === 1100);
       return prepares.length === 0
-        ? late(run, 500)
-        : needless("A prepared while its accept was under way.", prepares, 0);
+        ? findLateAnswer(run, 500)
+        : needlessMessages("A prepared while its accept was under way.", prepares, 0);
     },
   },
 ]);

@@ -39,7 +39,7 @@ export function finishes(hint: string): GoalDefinition {
     hint,
     storms: (seed) => seeded(300, (random) => storm(random, weather), seed),
     isOver: isSettled,
-    problem: (run) => unanswered(run) ?? unlearned(run),
+    problem: (run) => findUnansweredRequest(run) ?? findLaggingNode(run),
   };
 }
 
@@ -59,7 +59,7 @@ export function survivesDuel(hint: string): GoalDefinition {
       }
     },
     isOver: ({ requests }) => requests.length === 2 && requests.every(({ tookMs }) => tookMs !== null),
-    problem: unanswered,
+    problem: findUnansweredRequest,
     cost: { of: roundTrips, describe: (count) => `${Math.ceil(count)} round trips` },
   };
 }
@@ -79,12 +79,15 @@ export function messagesPerDecision(limit: number, hint: string): GoalDefinition
     hint,
     plans: () => [plan(5), plan(40)],
     problem: (run) =>
-      unanswered(run) ?? (perDecision(run) <= limit ? null : {
+      findUnansweredRequest(run) ?? (perDecision(run) <= limit ? null : {
         text: `${count - 1} decisions took ${tally(sentSince(run, fromMs + everyMs))}.`,
         fromMs: fromMs + everyMs,
         untilMs: fromMs + 2 * everyMs - 1,
       }),
-    cost: { of: (run) => unanswered(run) ? Infinity : perDecision(run), describe: (cost) => cost.toFixed(1) },
+    cost: {
+      of: (run) => findUnansweredRequest(run) ? Infinity : perDecision(run),
+      describe: (cost) => cost.toFixed(1),
+    },
   };
 }
 
@@ -97,7 +100,7 @@ function firstUnanswered(run: Run): Request | undefined {
   return run.requests.find(({ tookMs, isAbandoned }) => tookMs === null && !isAbandoned);
 }
 
-export function unanswered(run: Run): Problem | null {
+export function findUnansweredRequest(run: Run): Problem | null {
   const request = firstUnanswered(run);
   if (request === undefined) return null;
   const { node, value, atMs } = request;
@@ -111,7 +114,7 @@ export function unanswered(run: Run): Problem | null {
   return { text: `${node}'s client still waited for ${describeEntry(value)} after ${waited}. ${activity}` };
 }
 
-export function unlearned({ lagging: [node], chosenCount, nowMs }: Run): Problem | null {
+export function findLaggingNode({ lagging: [node], chosenCount, nowMs }: Run): Problem | null {
   if (node === undefined) return null;
   return { text: `At ${describeTime(nowMs)}, ${node} had still not learned what instance ${chosenCount - 1} chose.` };
 }
@@ -122,9 +125,9 @@ export function slowest(run: Run, among: readonly Request[] = run.requests): num
 }
 
 /** Returns a problem if a client has waited longer than the limit. */
-export function late(run: Run, limitMs: number, among: readonly Request[] = run.requests): Problem | null {
+export function findLateAnswer(run: Run, limitMs: number, among: readonly Request[] = run.requests): Problem | null {
   const request = among.find(({ tookMs }) => tookMs !== null && tookMs > limitMs);
-  if (request === undefined) return unanswered(run);
+  if (request === undefined) return findUnansweredRequest(run);
   const { node, value, atMs, tookMs } = request;
   const limit = describeTime(limitMs);
   const text = `${node}'s client waited ${describeTime(tookMs!)} for ${describeEntry(value)}; the limit is ${limit}.`;
@@ -142,6 +145,6 @@ export function tally(sendings: readonly Sending[]): string {
 }
 
 /** Returns a problem that points to the event which sent the first of these messages. */
-export function needless(text: string, [first]: readonly Sending[], leadMs: number): Problem {
+export function needlessMessages(text: string, [first]: readonly Sending[], leadMs: number): Problem {
   return { text, causes: [first!.sentBy], fromMs: first!.atMs - leadMs, untilMs: first!.atMs + 100 };
 }

@@ -2,7 +2,16 @@ import { forParts, type Goal } from "../goal.ts";
 import { WITH_SKIPPING } from "../parts.ts";
 import { FIVE_NODES, lose, planOf, requests } from "../plan.ts";
 import type { Run } from "../run.ts";
-import { finishes, late, messagesPerDecision, needless, safe, survivesDuel, unanswered, unlearned } from "./shared.ts";
+import {
+  findLaggingNode,
+  findLateAnswer,
+  findUnansweredRequest,
+  finishes,
+  messagesPerDecision,
+  needlessMessages,
+  safe,
+  survivesDuel,
+} from "./shared.ts";
 
 const ROUND_TRIP_MS = 10;
 
@@ -24,7 +33,7 @@ export const SKIPPING_GOALS: readonly Goal[] = forParts(WITH_SKIPPING, [
     plans: () => [planOf(2000, requests(5, ["A"], 100, 100))],
     problem(run) {
       const slow = run.requests.slice(1).find(({ tookMs }) => tookMs !== null && tookMs > ROUND_TRIP_MS);
-      if (slow === undefined) return unanswered(run);
+      if (slow === undefined) return findUnansweredRequest(run);
       const text = `Choosing ${slow.value} took ${slow.tookMs! / ROUND_TRIP_MS} round trips, although A had no rival.`;
       return { text, fromMs: slow.atMs, untilMs: slow.atMs + slow.tookMs! };
     },
@@ -37,8 +46,8 @@ export const SKIPPING_GOALS: readonly Goal[] = forParts(WITH_SKIPPING, [
     plans: () => [planOf(3000, requests(6, ["A", "B"], 100, 300))],
     problem: (run) =>
       sentOf(run, "nack").length === 0
-        ? late(run, 2 * ROUND_TRIP_MS)
-        : needless("A node proposed under an ID that it knew to be beaten.", sentOf(run, "nack"), 310),
+        ? findLateAnswer(run, 2 * ROUND_TRIP_MS)
+        : needlessMessages("A node proposed under an ID that it knew to be beaten.", sentOf(run, "nack"), 310),
     cost: {
       of: (run) => sentOf(run, "nack").length,
       describe: (count) => `${count} ${count === 1 ? "nack" : "nacks"}`,
@@ -54,8 +63,8 @@ export const SKIPPING_GOALS: readonly Goal[] = forParts(WITH_SKIPPING, [
     ],
     problem: (run) =>
       sentOf(run, "snapshot").length === 0
-        ? unanswered(run) ?? unlearned(run)
-        : needless("C had accepted the chosen value, yet it needed a snapshot.", sentOf(run, "snapshot"), 150),
+        ? findUnansweredRequest(run) ?? findLaggingNode(run)
+        : needlessMessages("C had accepted the chosen value, yet it needed a snapshot.", sentOf(run, "snapshot"), 150),
   },
   survivesDuel("After a nack, the old promises are worth nothing."),
   messagesPerDecision(10, "A steady proposer needs no prepare and no promise."),

@@ -5,16 +5,16 @@ import { crash, delay, isolate, lose, planOf, request, requests, seeded } from "
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import {
+  findLaggingNode,
+  findLateAnswer,
   finishes,
-  late,
   messagesPerDecision,
   MINUTE_MS,
-  needless,
+  needlessMessages,
   safe,
   sentSince,
   slowest,
   tally,
-  unlearned,
 } from "./shared.ts";
 
 /** C is away until then, and misses a decision. */
@@ -27,8 +27,8 @@ const snapshots = (run: Run, fromMs: number) => sentSince(run, fromMs).filter(({
 /** Shared by the goals in which a node must catch up without a client's help. */
 const CATCHING_UP = {
   isOver: (run: Run) => run.nowMs >= RETURN_MS && run.lagging.length === 0,
-  problem: unlearned,
-  cost: { of: (run: Run) => unlearned(run) ? Infinity : run.nowMs - RETURN_MS, describe: describeTime },
+  problem: findLaggingNode,
+  cost: { of: (run: Run) => findLaggingNode(run) ? Infinity : run.nowMs - RETURN_MS, describe: describeTime },
 };
 
 export const SYNCHRONIZATION_GOALS: readonly Goal[] = forParts(BASIC, [
@@ -66,7 +66,7 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = forParts(BASIC, [
         yield* seeded(5, () => planOf(30_000, steps));
       }
     },
-    problem: (run) => late(run, 500),
+    problem: (run) => findLateAnswer(run, 500),
     cost: { of: slowest, describe: describeTime },
   },
   {
@@ -79,7 +79,7 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = forParts(BASIC, [
       const sent = sentSince(run, IDLE_FROM_MS);
       const large = snapshots(run, IDLE_FROM_MS);
       if (sent.length <= 100 && large.length === 0) return null;
-      return needless(`An idle minute had ${tally(sent)}.`, large.length > 0 ? large : sent, 0);
+      return needlessMessages(`An idle minute had ${tally(sent)}.`, large.length > 0 ? large : sent, 0);
     },
     cost: { of: (run) => sentSince(run, IDLE_FROM_MS).length, describe: (count) => `${count} a minute` },
   },
@@ -97,12 +97,12 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = forParts(BASIC, [
       return [planOf(2000, [...requests(5, ["A"], 100, 100), ...held, ...unheard, ...first])];
     },
     problem: (run) =>
-      snapshots(run, 0).length <= 4 ? unlearned(run) : {
+      snapshots(run, 0).length <= 4 ? findLaggingNode(run) : {
         text: `Late messages of five instances reached C at once, and the others sent it ${tally(snapshots(run, 0))}.`,
         fromMs: 1000,
         causes: snapshots(run, 0).slice(0, 5).map(({ sentBy }) => sentBy),
       },
-    cost: { of: (run) => unlearned(run) ? Infinity : snapshots(run, 0).length, describe: String },
+    cost: { of: (run) => findLaggingNode(run) ? Infinity : snapshots(run, 0).length, describe: String },
   },
   messagesPerDecision(14, "A node that takes part in a decision needs no help to learn it."),
 ]);

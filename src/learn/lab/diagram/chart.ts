@@ -62,7 +62,7 @@ export function isMinor({ message, note }: ChartEvent): boolean {
 }
 
 /** Returns whether the user can rewind to this event. */
-export function isStop(event: ChartEvent): boolean {
+export function isRewindPoint(event: ChartEvent): boolean {
   return event.id !== null && !isMinor(event);
 }
 

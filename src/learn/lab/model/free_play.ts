@@ -16,7 +16,7 @@ export const FREE_PLAY_VISIBILITY: Visibility = { ...PAXOS_VISIBILITY, chain: tr
  * Returns the strategies to show as switched on. A server's node without a master skips phase 1 only under load, so
  * that is omitted.
  */
-export function switchedOn(start: Start): readonly Strategy[] {
+export function enabledStrategies(start: Start): readonly Strategy[] {
   return strategiesOf(start) ?? (start.master ? STRATEGIES : TEXTBOOK);
 }
 
@@ -26,7 +26,7 @@ export function switchedOn(start: Start): readonly Strategy[] {
  */
 export function withStrategy(start: Start, strategy: Strategy, isOn: boolean): Start {
   const master = isOn && strategy === "MasterLease";
-  const isKept = (name: Strategy) => name !== "MasterLease" && switchedOn(start).includes(name);
+  const isKept = (name: Strategy) => name !== "MasterLease" && enabledStrategies(start).includes(name);
   const strategies = STRATEGIES.filter((name) => master || (name === strategy ? isOn : isKept(name)));
   const { nodes, seed, firstNumber } = start;
   return { ...DEFAULT_START, ...(firstNumber && { firstNumber }), nodes, seed, master, strategies };

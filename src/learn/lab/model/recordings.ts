@@ -23,14 +23,14 @@ interface Header {
 /** Returns the run of a trace. Throws a `SyntaxError` with the reason if it cannot be shown. */
 export function openTrace(text: string): Run {
   const lines = text.trimEnd().split("\n");
-  const head = parseHeader(lines[0]!);
-  const { bug: rule, nodes: { length: nodes } } = head;
-  if (head.check !== undefined) {
-    const start = { ...DEFAULT_START, rule, nodes, model: head.check, byHand: true };
-    const machines = { ...scheduleOf(start), shortcuts: head.shortcuts ?? [], clients: 0 };
+  const header = parseHeader(lines[0]!);
+  const { bug: rule, nodes: { length: nodes } } = header;
+  if (header.check !== undefined) {
+    const start = { ...DEFAULT_START, rule, nodes, model: header.check, byHand: true };
+    const machines = { ...scheduleOf(start), shortcuts: header.shortcuts ?? [], clients: 0 };
     return new Run(start, machines).replay(lines.slice(1, -1).map((line) => eventOf(JSON.parse(line))));
   }
-  const [[, seed], ...forks] = head.chance as [[number, number], ...Seeds];
+  const [[, seed], ...forks] = header.chance as [[number, number], ...Seeds];
   const genes: Genes = { seed, forks: forks.map(([atEvent, seed]) => ({ atEvent, seed })) };
   const { events } = JSON.parse(lines.at(-1)!);
   for (const master of [false, true]) {
@@ -54,14 +54,14 @@ export function runOf({ events, ...machines }: Schedule, start: Pick<Start, "rul
 }
 
 function parseHeader(line: string): Header {
-  const head = tryParse(line) as Header | null;
-  const isKnown = head !== null && Array.isArray(head.nodes) &&
-    (Array.isArray(head.chance) || typeof head.check === "string");
+  const header = tryParse(line) as Header | null;
+  const isKnown = header !== null && Array.isArray(header.nodes) &&
+    (Array.isArray(header.chance) || typeof header.check === "string");
   if (!isKnown) throw new SyntaxError("it is not a trace from paxos sim or paxos check (--trace FILE)");
-  if (head.trace !== TRACE_FORMAT) {
-    throw new SyntaxError(`its format is ${head.trace}, and this page reads ${TRACE_FORMAT}`);
+  if (header.trace !== TRACE_FORMAT) {
+    throw new SyntaxError(`its format is ${header.trace}, and this page reads ${TRACE_FORMAT}`);
   }
-  return head;
+  return header;
 }
 
 /** Parses one event line of a trace. */

@@ -102,7 +102,7 @@ export class Board {
     this.#positions.push(this.#graph.after(this.position, code));
     this.moves.push(code);
     perform(this.run, code);
-    return shownFrom(this.run, index);
+    return momentsFrom(this.run, index);
   }
 
   undo(): void {
@@ -135,7 +135,7 @@ export function runOf(codes: readonly string[], bug: string | null): Run {
  * Returns the moments from `index` on. A moment that drops a message is merged into the move before it, so both appear
  * as one step.
  */
-export function shownFrom({ moments }: Run, index: number): readonly Moment[] {
+export function momentsFrom({ moments }: Run, index: number): readonly Moment[] {
   const shown: Moment[] = [moments[index]!];
   for (const moment of moments.slice(index + 1)) {
     if (moment.event?.act.kind !== "drop" || shown.length === 1) shown.push(moment);

@@ -108,7 +108,7 @@ export function momentOf({ before }: Question): Run {
 }
 
 /** Plays the attack after an answer. Returns the run, and the moment at which it was given. */
-export function playOn(question: Question, isRight: boolean): { readonly run: Run; readonly from: number } {
+export function playAfterAnswer(question: Question, isRight: boolean): { readonly run: Run; readonly from: number } {
   const { before, attack, bug, restarts = false } = question;
   const [past, played] = restarts && !isRight ? ["", `${before} ${attack}`] : [before, attack];
   const run = runOf(codesIn(past), isRight ? null : bug);

@@ -101,6 +101,6 @@ export function withOwner(name: string | null, step: Step): Step {
   if (name === null || step.op !== "grant") return step;
   const note = noteWithOwner(name, step.note);
   if (note.length <= MAX_NOTE_UNITS) return { ...step, note };
-  const room = MAX_NOTE_UNITS - noteWithOwner(name).length;
-  throw new RequestError(`the note of a lease also records its token: shorten it to ${room} characters`);
+  const maxLength = MAX_NOTE_UNITS - noteWithOwner(name).length;
+  throw new RequestError(`the note of a lease also records its token: shorten it to ${maxLength} characters`);
 }

@@ -41,7 +41,7 @@ export class ConnectionLimit {
 
   constructor(
     private readonly pool: Pool,
-    private readonly freeFiles: (atMost: number) => number,
+    private readonly countFreeDescriptors: (atMost: number) => number,
     private readonly now: () => number = () => performance.now(),
   ) {}
 
@@ -67,13 +67,13 @@ export class ConnectionLimit {
   }
 
   /** Makes room for a connection that has been accepted. Returns `false` if it cannot yet. */
-  makeRoom(): boolean {
+  reserveSlot(): boolean {
     const size = this.pool.used + this.#new.size;
     const nowMs = this.now();
     if (size < NEW_CONNECTIONS) return true;
     // Measure again periodically, because the rest of the node opens and closes files too.
     if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.#maxByFiles && !this.#isExact)) {
-      const spare = this.freeFiles(RESERVED_FILES + MAX_GROWTH_PER_MEASUREMENT) - RESERVED_FILES;
+      const spare = this.countFreeDescriptors(RESERVED_FILES + MAX_GROWTH_PER_MEASUREMENT) - RESERVED_FILES;
       this.#maxByFiles = Math.max(size + spare, NEW_CONNECTIONS);
       [this.#isExact, this.#measuredAtMs] = [spare < MAX_GROWTH_PER_MEASUREMENT, nowMs];
     }
@@ -126,7 +126,7 @@ export class ConnectionLimit {
 }
 
 /** Counts free descriptors by taking them for a moment: Deno tells the limit only to a process with all permissions. */
-export function freeFiles(host: string, atMost: number): number {
+export function countFreeDescriptors(host: string, atMost: number): number {
   using taken = new DisposableStack();
   const hostname = serverPlatform.spareHost!(host);
   let count = 0;

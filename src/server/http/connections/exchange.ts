@@ -37,7 +37,7 @@ export interface Link {
 }
 
 /** What an exchange needs of its protocol. */
-export interface Carrier {
+export interface ExchangeTransport {
   readonly link: Link;
   /** Starts watching the connection, so that `Exchange.disconnected` is called when the client leaves. */
   watch?(): void;
@@ -58,7 +58,7 @@ export class Exchange implements HttpRequest, Holder {
     readonly method: string,
     readonly url: string,
     readonly headers: RequestHeaders,
-    readonly carrier: Carrier,
+    readonly carrier: ExchangeTransport,
   ) {}
 
   /** Aborts when the exchange is over. It is created on demand, because only long polls and slow uploads need it. */

@@ -6,7 +6,7 @@ import type { ByteStream } from "../../../system/platform/platform.ts";
 import { utf8Bytes } from "../../../store/limits.ts";
 import { RequestError, responseTo } from "../requests.ts";
 import type { HttpResponse } from "../responses.ts";
-import { type Carrier, currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
+import { currentDate, Exchange, type ExchangeTransport, type Handler, type Link } from "./exchange.ts";
 import { Fields, malformed, parseHead, type RequestHead, statusLine } from "./http1_head.ts";
 
 /** The maximum size of a request's head. It also limits how much input is read ahead, such as during a long poll. */
@@ -22,7 +22,7 @@ const LF = 10;
 const NOTHING = new Uint8Array();
 const CRLF = encodeText("\r\n");
 
-export class Http1Connection implements Carrier {
+export class Http1Connection implements ExchangeTransport {
   readonly #input: AsyncIterator<Uint8Array>;
   #unread: Uint8Array = NOTHING;
   #reading: Promise<boolean> | null = null;

@@ -4,7 +4,7 @@
 import { concat } from "../../../system/platform/bytes.ts";
 
 const PREFACE_BYTES = 24;
-const HEAD_BYTES = 9;
+const FRAME_HEADER_BYTES = 9;
 const RESET_BYTES = 13;
 /** The length and type with which a RST_STREAM frame begins (RFC 9113, section 6.4). */
 const RESET_START = 0x000004_03;
@@ -12,7 +12,7 @@ const RESET_START = 0x000004_03;
 /** Returns the stream that the frame at this offset resets; `null` for any other frame. */
 export function resetStreamOf(bytes: Uint8Array, at: number = 0): number | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset + at);
-  return bytes.length >= at + HEAD_BYTES && view.getUint32(0) === RESET_START ? view.getUint32(5) : null;
+  return bytes.length >= at + FRAME_HEADER_BYTES && view.getUint32(0) === RESET_START ? view.getUint32(5) : null;
 }
 
 /**
@@ -32,10 +32,10 @@ export async function* withoutResets(
     // This also copies the part, whose buffer is reused.
     bytes = concat([bytes, part]);
     const knownId = newestId();
-    while (at + HEAD_BYTES <= bytes.length) {
+    while (at + FRAME_HEADER_BYTES <= bytes.length) {
       const id = resetStreamOf(bytes, at);
       if (id === null || id % 2 === 0 || id > knownId) {
-        at += HEAD_BYTES + (bytes[at]! << 16 | bytes[at + 1]! << 8 | bytes[at + 2]!);
+        at += FRAME_HEADER_BYTES + (bytes[at]! << 16 | bytes[at + 1]! << 8 | bytes[at + 2]!);
         continue;
       }
       if (at + RESET_BYTES > bytes.length) break;

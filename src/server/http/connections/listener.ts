@@ -83,13 +83,13 @@ export class HttpListener {
       if (count % (2 * ACCEPTS_PER_TURN) === 0) await new Promise((resolve) => setTimeout(resolve));
       try {
         const accepted = await this.#listener.accept();
-        while (!this.limit.makeRoom() && !this.#isClosed) await pause();
+        while (!this.limit.reserveSlot() && !this.#isClosed) await pause();
         this.#open(accepted);
       } catch (error) {
         if (isNamed(error, "BadResource", "Interrupted")) return;
         // Any error other than a lack of descriptors means that the client has already disconnected.
         if (!isOutOfDescriptors(error)) continue;
-        this.limit.makeRoom();
+        this.limit.reserveSlot();
         await pause();
       }
     }

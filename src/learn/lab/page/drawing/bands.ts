@@ -3,7 +3,7 @@ import type { Majority } from "../../model/moment.ts";
 import { inInstance, type Visibility } from "../../model/visibility.ts";
 import { colourOfValue } from "./colours.ts";
 import { h, put, s, set } from "../../../../server/ui/dom.ts";
-import { besideBand, type Box, type Point } from "./geometry.ts";
+import { type Box, placeBandLabel, type Point } from "./geometry.ts";
 
 interface Band {
   readonly lines: readonly SVGElement[];
@@ -41,7 +41,7 @@ export class Bands {
       });
       label.classList.toggle("flat", Math.abs(ends[0]!.y - ends.at(-1)!.y) < 1);
       const size = { width: label.offsetWidth, height: label.offsetHeight };
-      put(label, fit({ ...size, ...besideBand([ends[0]!, ends.at(-1)!], [...places.values()], width, size) }));
+      put(label, fit({ ...size, ...placeBandLabel([ends[0]!, ends.at(-1)!], [...places.values()], width, size) }));
     }
     for (const [key, { lines, label }] of this.#bands) {
       if (!bands.has(key)) { for (const element of [...lines, label]) element.remove(); }

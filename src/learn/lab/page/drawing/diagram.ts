@@ -1,4 +1,4 @@
-import { type Chart, isStop } from "../../diagram/chart.ts";
+import { type Chart, isRewindPoint } from "../../diagram/chart.ts";
 import { layOut, type Row } from "../../diagram/layout.ts";
 import { drawFocus, drawLayout } from "./diagram_svg.ts";
 import { fill, h, s, set } from "../../../../server/ui/dom.ts";
@@ -80,7 +80,7 @@ export class Diagram {
 
   /** The position of the selected event; -1 if the current moment is before the first one. */
   get #selected(): number {
-    return this.#rows.findLastIndex(({ event }) => isStop(event) && event.id! <= (this.#current ?? Infinity));
+    return this.#rows.findLastIndex(({ event }) => isRewindPoint(event) && event.id! <= (this.#current ?? Infinity));
   }
 
   #select(): void {
@@ -109,7 +109,7 @@ export class Diagram {
   }
 
   #press(event: KeyboardEvent): void {
-    const stops = this.#rows.map((row) => row.event).filter(isStop);
+    const stops = this.#rows.map((row) => row.event).filter(isRewindPoint);
     const at = stops.indexOf(this.#rows[this.#selected]?.event!);
     const to = { ArrowUp: Math.max(at - 1, 0), ArrowDown: at + 1, Home: 0, End: Infinity, Escape: Infinity }[event.key];
     if (to === undefined || event.ctrlKey || event.altKey || event.metaKey) return;

@@ -1,5 +1,5 @@
 // Draws a laid out space-time diagram. Every element of an event has the event's position in `data-row`.
-import { isMinor, isStop } from "../../diagram/chart.ts";
+import { isMinor, isRewindPoint } from "../../diagram/chart.ts";
 import type { Label } from "../../diagram/labels.ts";
 import type { Lane, Layout, Row } from "../../diagram/layout.ts";
 import { colourOfValue } from "./colours.ts";
@@ -57,7 +57,7 @@ function strip(y: number, width: number): Props {
 /** Returns a strip across the diagram for each event to which the user can rewind. */
 function drawStops(rows: readonly Row[], width: number): SVGElement[] {
   return rows.flatMap(({ event, y }, at) => {
-    if (!isStop(event)) return [];
+    if (!isRewindPoint(event)) return [];
     const props = { id: `event-${at}`, "data-row": at, role: "option", class: "stop" };
     return [s("rect", { ...props, ...strip(y, width) }, s("title", {}, event.description))];
   });

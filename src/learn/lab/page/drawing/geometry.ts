@@ -51,7 +51,7 @@ export function middleOf(points: readonly Point[]): Point {
 }
 
 /** Positions a band's label beside the band, away from the other nodes. */
-export function besideBand(ends: readonly Point[], all: readonly Point[], band: number, text: Size): Point {
+export function placeBandLabel(ends: readonly Point[], all: readonly Point[], band: number, text: Size): Point {
   const middle = middleOf(ends);
   const centre = middleOf(all);
   const along = { x: ends.at(-1)!.x - ends[0]!.x, y: ends.at(-1)!.y - ends[0]!.y };

@@ -21,7 +21,7 @@ import {
 import { Bands } from "./bands.ts";
 
 /** Click handlers. Elements without a handler are not rendered as buttons. */
-export interface Taps {
+export interface ClickHandlers {
   readonly node?: (name: string) => void;
   readonly flight?: (flight: Flight) => void;
   readonly wire?: (a: string, b: string) => void;
@@ -57,7 +57,7 @@ export class Stage {
   #past: Moment | null = null;
   #watchers: (() => void)[] = [];
 
-  constructor(readonly taps: Taps = {}, readonly layout: Layout = "ring") {
+  constructor(readonly taps: ClickHandlers = {}, readonly layout: Layout = "ring") {
     this.#svg.append(this.#bands.lines, this.#wires);
     this.element = h("div", { class: `stage${layout === "ring" ? "" : ` ${layout}`}` }, this.#svg);
     new ResizeObserver(() => this.#draw()).observe(this.element);

@@ -1,6 +1,6 @@
 import { button, h, set } from "../../../../server/ui/dom.ts";
 import { submit } from "../../model/actions.ts";
-import { FREE_PLAY, FREE_PLAY_VISIBILITY, repeatWith, switchedOn, withStrategy } from "../../model/free_play.ts";
+import { enabledStrategies, FREE_PLAY, FREE_PLAY_VISIBILITY, repeatWith, withStrategy } from "../../model/free_play.ts";
 import type { Moment } from "../../model/moment.ts";
 import { Run } from "../../model/run.ts";
 import { type Start, STRATEGIES, type Strategy } from "../../model/start.ts";
@@ -35,7 +35,7 @@ class Switches {
   }
 
   show(start: Start): void {
-    for (const [name, box] of this.#boxes) box.checked = switchedOn(start).includes(name);
+    for (const [name, box] of this.#boxes) box.checked = enabledStrategies(start).includes(name);
   }
 }
 

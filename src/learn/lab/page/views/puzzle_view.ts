@@ -1,7 +1,7 @@
 import { encodeMoves } from "../../link.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import { disagreement } from "../../model/actions.ts";
-import { Board, BOARD_VISIBILITY, codeOfFlight, codesIn, shownFrom } from "../../puzzles/board.ts";
+import { Board, BOARD_VISIBILITY, codeOfFlight, codesIn, momentsFrom } from "../../puzzles/board.ts";
 import { DRINKS, type Side } from "../../puzzles/moves.ts";
 import { BOARD_TASK, type MissingRule, PUZZLES } from "../../puzzles/puzzles.ts";
 import type { Choice } from "../drawing/caption.ts";
@@ -168,7 +168,7 @@ export class PuzzleView extends StageView {
   async #replay(): Promise<void> {
     const run = this.#board.withRule();
     this.caption.wait(() => this.player.skip());
-    if (!await this.player.play(shownFrom(run, this.#board.firstIndex), BOARD_VISIBILITY)) return;
+    if (!await this.player.play(momentsFrom(run, this.#board.firstIndex), BOARD_VISIBILITY)) return;
     this.caption.say(
       [
         h("p", { class: "reply" }, "The same moves, with the rule:"),
@@ -191,7 +191,7 @@ export class PuzzleView extends StageView {
     }
     this.caption.wait(() => this.player.skip());
     const { run, firstIndex } = this.#board;
-    if (await this.player.play(shownFrom(run, firstIndex), BOARD_VISIBILITY)) this.#win();
+    if (await this.player.play(momentsFrom(run, firstIndex), BOARD_VISIBILITY)) this.#win();
   }
 
   #restart(): void {

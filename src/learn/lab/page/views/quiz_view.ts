@@ -1,6 +1,6 @@
 import { verdictOf } from "../../model/verdict.ts";
-import { Board, BOARD_VISIBILITY, shownFrom } from "../../puzzles/board.ts";
-import { momentOf, playOn, type Question, QUESTIONS, RIGHT_ANSWERS } from "../../puzzles/questions.ts";
+import { Board, BOARD_VISIBILITY, momentsFrom } from "../../puzzles/board.ts";
+import { momentOf, playAfterAnswer, type Question, QUESTIONS, RIGHT_ANSWERS } from "../../puzzles/questions.ts";
 import { feedback, goTo } from "../drawing/caption.ts";
 import { h } from "../../../../server/ui/dom.ts";
 import { pathList } from "../places.ts";
@@ -38,11 +38,11 @@ export class QuizView extends StageView {
     this.#questions.shift();
     if (isRight) this.#rights++;
     else this.#questions.push(question);
-    const { run, from } = playOn(question, isRight);
+    const { run, from } = playAfterAnswer(question, isRight);
     const verdict = feedback(isRight ? question.right : question.wrong, isRight, question.reason);
     this.caption.say([verdict, h("p", { class: "question" }, "Watch what happens.")], []);
     this.caption.wait(() => this.player.skip(), true);
-    if (!await this.player.play(shownFrom(run, from), BOARD_VISIBILITY)) return;
+    if (!await this.player.play(momentsFrom(run, from), BOARD_VISIBILITY)) return;
     this.stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     if (this.#rights === RIGHT_ANSWERS) return this.#win();
     const outcome = h("p", { class: "question" }, isRight ? "The attack fails." : verdictOf(run.last));

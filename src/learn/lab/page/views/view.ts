@@ -1,7 +1,7 @@
 import { button, h } from "../../../../server/ui/dom.ts";
 import { Caption } from "../drawing/caption.ts";
 import { chainTable } from "../drawing/chain_table.ts";
-import { Stage, type Taps } from "../drawing/stage.ts";
+import { type ClickHandlers, Stage } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
 import { Player } from "../player.ts";
 import { listen } from "../keys.ts";
@@ -29,7 +29,7 @@ export abstract class StageView implements View {
    * `place`, such as "Lesson 1 of 13", precedes the title in the heading. `label` is the accessible name of the
    * caption.
    */
-  constructor(place: string, public title: string, label: string, taps: Taps = {}) {
+  constructor(place: string, public title: string, label: string, taps: ClickHandlers = {}) {
     this.stage = new Stage(taps);
     this.player = new Player(this.stage);
     this.caption = new Caption(label);

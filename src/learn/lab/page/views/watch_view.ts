@@ -4,7 +4,7 @@ import type { Run } from "../../model/run.ts";
 import { PAXOS_VISIBILITY, type Visibility } from "../../model/visibility.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import { encodeRun } from "../../link.ts";
-import { shownFrom } from "../../puzzles/board.ts";
+import { momentsFrom } from "../../puzzles/board.ts";
 import { ruleOf } from "../../rules.ts";
 import type { Choice } from "../drawing/caption.ts";
 import { h } from "../../../../server/ui/dom.ts";
@@ -33,7 +33,7 @@ export class WatchView extends StageView {
   }
 
   async #play(): Promise<void> {
-    const moments = shownFrom(this.#run, this.#firstVisibleIndex());
+    const moments = momentsFrom(this.#run, this.#firstVisibleIndex());
     this.stage.show(moments[0]!, this.#visibility);
     this.#say([]);
     this.caption.wait(() => this.player.skip(), true);

@@ -11,7 +11,7 @@ const SLOW_DELAY_MS = 10;
 const QUEUED_WRITES = 80;
 
 /** Returns the times of the writes, and the faults among them. `delayMs` is a typical latency. */
-export function drawRefills(
+export function drawLogFaults(
   random: Random,
   nodes: readonly string[],
   { fromMs, stormMs }: Span,

@@ -16,7 +16,7 @@ const MAX_SKIPPED_RUNS = 100;
 const DAY_MS = 86_400_000;
 
 /** Call the `observe` methods for all rows before the others. */
-export class OldClock {
+export class ClockCorrection {
   /** A lower bound on the old cluster's time. */
   #reached = 0;
 
