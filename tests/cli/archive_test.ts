@@ -72,7 +72,7 @@ systemTest("restore, load, verify and kv history read what a follower has stored
   });
 });
 
-longTest("a follower keeps what it has if the cluster comes back empty, and recover goes back to that", async () => {
+longTest("an archive keeps its data if the cluster restarts empty, and recover can restore that data", async () => {
   await using cluster = await start(undefined, undefined, 2);
   const { servers, run } = cluster;
   const path = `${servers.directory}/archive.db`;
@@ -91,7 +91,7 @@ longTest("a follower keeps what it has if the cluster comes back empty, and reco
   assertEquals(await cluster.values(), { k: "precious" });
 });
 
-longTest("a follower's wrong clock neither makes a change older nor drops it", async () => {
+longTest("a follower with a wrong clock neither backdates a change nor prunes it", async () => {
   await using cluster = await start(undefined, undefined, 2);
   const { servers, client } = cluster;
   await Promise.all([-2, 2].map(async (hours) => {

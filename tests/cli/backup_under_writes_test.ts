@@ -52,5 +52,5 @@ async function backUpUnderWrites(bulkKeys: number): Promise<void> {
 }
 
 // Three pages, so that one is neither the first nor the last.
-longTest("a backup is the store at its instance, while transfers run between its pages", () => backUpUnderWrites(110));
-repeatedTest("a backup of five pages is the store at its instance, while transfers run", () => backUpUnderWrites(210));
+longTest("a backup is a consistent snapshot although transactions run between its pages", () => backUpUnderWrites(110));
+repeatedTest("a backup of five pages is a consistent snapshot while transactions run", () => backUpUnderWrites(210));

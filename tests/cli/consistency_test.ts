@@ -35,7 +35,7 @@ Deno.test("every command takes each shared option, or its error says what to do 
   assertStringIncludes(noted[0]!, "use --max-outage TIME");
 });
 
-systemTest("an argument or option in the place where another command takes it gets advice", async () => {
+systemTest("a command gives advice if an argument or option is written as another command would take it", async () => {
   const cases = {
     "kv export app/ out.json": "use --output FILE",
     "backup out.json app/": "use --prefix PREFIX",
@@ -65,7 +65,7 @@ Deno.test("an option is a switch in all commands or in none, and every time has 
   }
 });
 
-systemTest("each spelling means what it stands for, and appears in the help and the completions", async () => {
+systemTest("each alias of an option works like its target, and appears in the help and the completions", async () => {
   for (const command of LEAVES) {
     const words = (command.parameters ?? []).filter((word) => !word.startsWith("--")).map((word) =>
       word.replace(/[?.]+$/, "")
@@ -96,7 +96,7 @@ Deno.test("a prefix may stand before or after --prefix, or be attached to it", (
   assertThrows(() => parse(named("kv export"), ["--prefix"]), UsageError, "needs a value");
 });
 
-Deno.test("each verb selects one subcommand of its group", async () => {
+Deno.test("each alias of a subcommand selects exactly one subcommand of its group", async () => {
   for (const group of TOP) {
     for (const [word, command] of await loadSubcommands(group)) {
       for (const verb of [word, ...VERBS[word] ?? []]) {

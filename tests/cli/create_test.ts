@@ -57,7 +57,7 @@ systemTest("on one host, two of three nodes choose a value, and the third comple
   assertStringIncludes(await site.run(0, "propose", "C", "y", "--expect", "x", ...PATIENT), "chosen 2 y");
 });
 
-systemTest("on one host, a majority without its files waits, and only a deleted directory starts afresh", async () => {
+systemTest("on one host, a majority without its files waits, unless the whole directory was deleted", async () => {
   await using site = project({});
   await site.start("ABC");
   await site.run(0, "propose", "C", "sold", ...PATIENT);
@@ -133,7 +133,7 @@ systemTest("the client's create reports why the nodes refuse, and creates the cl
   assertEquals((await client.kv.put("k", "v", { timeoutMs: HANG_MS })).outcome, "chosen");
 });
 
-systemTest("a project without names cannot use the state of another, and both can keep their data", async () => {
+systemTest("an unnamed project cannot use another project's state, and both can keep their data", async () => {
   using home = temporaryDirectory("paxos-test-");
   await using first = project({ names: "A", keys: {}, home: home.path });
   await using second = project({ names: "A", keys: {}, home: home.path });

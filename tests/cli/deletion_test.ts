@@ -159,7 +159,7 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
   }
 });
 
-systemTest("a doubtful deletion needs --force, also in a script", async () => {
+systemTest("--delete needs --force for a deletion that looks like a mistake, also in a script", async () => {
   await using store = await start();
   const backup = await store.output("backup -");
   const saved = await store.output("kv export prod/");

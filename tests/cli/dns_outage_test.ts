@@ -69,7 +69,7 @@ systemTest("commands that run until they are stopped wait for DNS, and the other
   for (const { ended } of watches) assertEquals((await ended).code, 1, "the exit code of false");
 });
 
-systemTest("systemd never gives up a unit of the manual", () => {
+systemTest("the systemd units in the manual have no limit on restarts", () => {
   for (const guide of ["deploy", "elect", "security"]) {
     assertMatch(read(`src/docs/guides/${guide}.md`).text, /^\[Unit\][^[]*^StartLimitIntervalSec=0$/m);
   }

@@ -100,7 +100,7 @@ systemTest("errors name the variable, and never a credential", async () => {
 });
 
 systemTest(
-  "a file hides the variables with a warning, which a child node and a process that may read only PAXOS_CONFIG leave out",
+  "a configuration file overrides the variables with a warning, except in a child node or if only PAXOS_CONFIG is readable",
   async () => {
     using directory = temporaryDirectory("paxos-test-");
     const cwd = directory.path;

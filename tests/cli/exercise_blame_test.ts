@@ -47,7 +47,7 @@ async function messageFor(
 const NO_BROADCAST: Edit = ["this.offerSoon();", "{ this.offerSoon(); this.broadcast = null; }"];
 const NO_VALUE: Edit = ["proposeValue(this.nextEntry())", "proposer.proposedValue = undefined"];
 
-systemTest("an error among several answers names the wrong one, and its line if it was thrown there", async () => {
+systemTest("exercise names the faulty one of several answers, and its line if it threw the error", async () => {
   const cases: readonly (readonly [PartName, Edit, RegExp])[] = [
     // The answer to exercise 2 mentions nextEntry too.
     ["lease", ["nextEntry(): unknown {", "nextEntry() { return;"], /^5_lease.ts:34: nextEntry returned undefined/],
@@ -72,7 +72,7 @@ systemTest("an error names the answer that throws it alone, although others miss
   }
 });
 
-systemTest("an answer that does not throw the same error alone is only a suspect, even if it threw", async () => {
+systemTest("exercise only suspects an answer that does not throw the same error when it is graded alone", async () => {
   const resolution: Edit[] = [["super.timerFired(name);", 'if (this.mark) throw "both"; super.timerFired(name);']];
   const marks: Edit = ["super.start();", "super.start(); this.mark = true;"];
   const messageWith = (...lease: Edit[]) => messageFor({ resolution, lease }, missIf("resolution"));
@@ -84,7 +84,7 @@ systemTest("an answer that does not throw the same error alone is only a suspect
   );
 });
 
-systemTest("an error blames no answer if each meets its goals alone", async () => {
+systemTest("exercise blames no answer for an error if each meets its goals alone", async () => {
   const message = await messageFor({ lease: [["super.learn(entry);", "this.typo();"]] }, () => undefined);
   assertMatch(message, /^Each answer meets its goals alone.* 5_lease.ts:45: this.typo is not a function/);
 });

@@ -6,7 +6,7 @@ import { Folder } from "./exercise_folder.ts";
 
 const AT = "super.decisionWanted();";
 
-systemTest("exercise --json has one shape for a pass, a miss, a thrown error and a syntax error", async () => {
+systemTest("exercise --json has the same fields for a pass, a failure, a thrown error and a syntax error", async () => {
   using folder = new Folder();
   const cases = [
     ["Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);", 2, false],
@@ -61,7 +61,7 @@ systemTest("what an answer prints while it is loaded stays out of the JSON", asy
   assertEquals([JSON.parse(text).passed, errors], [true, "hello\nagain"]);
 });
 
-longTest("a seed changes the runs, repeats them, and appears in the suggested commands", async () => {
+longTest("exercise --seed changes the runs reproducibly, and appears in the suggested commands", async () => {
   using folder = new Folder();
   await folder.run("2");
   const run = async (seed: string) => (await folder.run("2", "--goal", "finishes", "--seed", seed)).text;

@@ -16,7 +16,7 @@ async function denoIn(cwd: string, ...args: string[]) {
 const paxosIn = (cwd: string, ...args: string[]) => denoIn(cwd, ...selfCommand(["exercise", ...args]).args);
 const namesIn = (path: string) => [...Deno.readDirSync(path)].map(({ name }) => name).sort();
 
-longTest("starter files and correct answers have types without a registry, and a slip is a type error", async () => {
+longTest("starter files and correct answers type-check without a registry, and a mistake is a type error", async () => {
   using folder = new Folder();
   for (const { name } of EXERCISES) {
     await folder.run(name);
@@ -30,7 +30,7 @@ longTest("starter files and correct answers have types without a registry, and a
   assertMatch((await denoIn(folder.path, "check", "2_resolution.ts")).text, /'setTimr' does not exist/);
 });
 
-systemTest("the copied types contain no answer", async () => {
+systemTest("the type definitions that exercise copies do not reveal a solution", async () => {
   using folder = new Folder();
   await folder.run("1");
   for (const role of ["acceptor", "proposer", "learner"]) {
@@ -50,13 +50,13 @@ longTest("inside the folder, exercise grades the answer there and writes the nex
   assertEquals(namesIn(renamed), [".paxos-types", "4_skipping.ts", "deno.json", "tsconfig.json"]);
 });
 
-longTest("a folder that a checkout has written has the task that its starter files name", async () => {
+longTest("exercise, run from a checkout, defines the task that its starter files mention", async () => {
   using folder = new Folder();
   await folder.run("3");
   assertStringIncludes((await denoIn(folder.path, "task", "paxos", "exercise")).text, "3_synchronization.ts");
 });
 
-systemTest("a folder with other code gets no configuration", async () => {
+systemTest("exercise writes no configuration into a folder that has other code", async () => {
   using folder = new Folder();
   Deno.writeTextFileSync(`${folder.path}/app.ts`, "");
   assertMatch((await folder.run("1")).text, /gets no types/);
@@ -65,7 +65,7 @@ systemTest("a folder with other code gets no configuration", async () => {
   assertEquals(namesIn(folder.path), ["1_acceptor.ts", "2_resolution.ts", "app.ts"]);
 });
 
-systemTest("exercise hides no project that uses paxos, and keeps an edited configuration", async () => {
+systemTest("exercise neither shadows a paxos project's configuration nor overwrites an edited one", async () => {
   using folder = new Folder();
   const inner = `${folder.path}/paxos-exercises`;
   Deno.writeTextFileSync(`${folder.path}/deno.jsonc`, '{ "links": ["../paxos"] }');

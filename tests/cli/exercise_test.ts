@@ -33,7 +33,7 @@ for (const [index, name] of NAMES.entries()) {
   });
 }
 
-longTest("exercise sets a correct answer's costs beside the shipped strategy's", async () => {
+longTest("exercise shows a correct answer's costs next to those of the shipped strategy", async () => {
   using folder = new Folder();
   const { code, text } = await folder.grade(
     "synchronization",
@@ -88,7 +88,7 @@ systemTest("exercise reports a mistake with its file and line, and exits with co
   }
 });
 
-systemTest("exercise points to a slip that no story shows", async () => {
+systemTest("exercise points out a mistake that the failed run does not show", async () => {
   using folder = new Folder();
   for (
     const [from, to, slip] of [
@@ -119,7 +119,7 @@ systemTest("an answer with an endless loop is stopped with a plain error", async
   assertEquals(console.log, log);
 });
 
-systemTest("exercise says what a file lacks that does not have the shape of its starter", async () => {
+systemTest("exercise says what is missing from a file that lacks the exports of its starter file", async () => {
   using folder = new Folder();
   for (
     const [name, from, to, reason] of [

@@ -39,7 +39,7 @@ systemTest("a handler that starts after the stop signal gets SIGTERM", async () 
 }, { needs: ["sleep"] });
 
 for (const scope of ["group", "tree"] as const) {
-  systemTest(`a stopped handler's steps may clean up before the watch ends (${scope})`, async () => {
+  systemTest(`the child processes of a stopped handler may clean up before the watch ends (${scope})`, async () => {
     using step = new Step();
     const stop = new AbortController();
     const script = `${step.command('trap "sleep 0.1; echo clean > $0; exit" TERM')}; true`;
@@ -49,7 +49,7 @@ for (const scope of ["group", "tree"] as const) {
     assertEquals([await ended, step.text], [143, "clean\n"]);
   }, { needs: ["sh", "ps"] });
 
-  systemTest(`a stopped handler's steps end even if they have left its process group (${scope})`, async () => {
+  systemTest(`a stopped handler's children end even if they have left its process group (${scope})`, async () => {
     for (const escape of ESCAPES) {
       using step = new Step();
       const stop = new AbortController();
@@ -62,7 +62,7 @@ for (const scope of ["group", "tree"] as const) {
     }
   }, { needs: ["sh", "ps", "setsid", "timeout"] });
 
-  systemTest(`a step that ignores SIGTERM is killed, but not an earlier run's daemon (${scope})`, async () => {
+  systemTest(`a handler's child that ignores SIGTERM is killed, but not an earlier daemon (${scope})`, async () => {
     using daemon = new Step();
     using step = new Step();
     const stop = new AbortController();
@@ -79,7 +79,7 @@ for (const scope of ["group", "tree"] as const) {
     signalProcess(daemonPid, "SIGKILL");
   }, { needs: ["sh", "ps"] });
 
-  systemTest(`a step that has ended is not waited for, even if nobody reaps it (${scope})`, async () => {
+  systemTest(`a watch does not wait for a handler's child that has exited but is not reaped (${scope})`, async () => {
     using parent = new Step();
     const stop = new AbortController();
     const terminal = new FakeTerminal();
@@ -169,7 +169,7 @@ for (const scope of ["default", "tree"] as const) {
     assertEquals(await outcomesOf(["sh", "-c", "kill $PPID; exec sleep 20"]), [{ code: 143, noted: "" }]);
   }, { needs: ["sh"] });
 
-  systemTest(`a handler's steps end when the watch is stopped or killed, also under setsid (${scope})`, async () => {
+  systemTest(`a handler's children end when the watch is stopped or killed, also under setsid (${scope})`, async () => {
     for (const wrapper of [[], ["setsid"]]) {
       for (const signal of ["SIGTERM", "SIGKILL"] as const) {
         using step = new Step();

@@ -26,7 +26,7 @@ Deno.test("--numbered-lists gives each leaf of random JSON and YAML the key of i
   }
 });
 
-Deno.test("--numbered-lists refuses repeated and bottomless lists, and warns of the order of long ones", () => {
+Deno.test("--numbered-lists refuses repeated and too deeply nested lists, and warns of the order of long ones", () => {
   assertStringIncludes(read("a: [{b: 1}]\n---\na: [{c: 2}]", "yaml").notes.at(-1)!, ":3: the list a is also on line 1");
   assertStringIncludes(read(`{"a": ${"[".repeat(50_000)}`, "json").notes[0]!, "cannot begin a key");
   assertEquals([10, 11].map((length) => read(`a: [${"x,".repeat(length)}]`, "yaml").notes.length), [0, 1]);

@@ -53,7 +53,7 @@ systemTest("backup and export do not replace a file that they may not read", asy
   }
 });
 
-systemTest("the header of a file decides whether it must be kept", () => {
+systemTest("backup decides from an existing file's header whether to keep that file", () => {
   const path = Deno.makeTempFileSync();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(path) };
   const old = backupOf({ cluster_id: "old", instance: 9 });

@@ -6,14 +6,14 @@ import { paxos } from "./fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 
-Deno.test("--attach takes the addresses of nodes and nothing else", () => {
+Deno.test("lab --attach accepts only the addresses of nodes", () => {
   assertEquals(parseAttach("http://127.0.0.1:1,http://[::1]:2/"), ["http://127.0.0.1:1", "http://[::1]:2"]);
   for (const text of ["", "127.0.0.1:1", "ftp://a", "http://a/events", "http://a,", "http://a?x"]) {
     assertThrows(() => parseAttach(text), UsageError, "--attach is");
   }
 });
 
-Deno.test("the lab serves its own files, to its own address, to be read", () => {
+Deno.test("the lab serves only its own files, only under its own host name, and read-only", () => {
   const files = new Map([["index.html", new TextEncoder().encode("hi")]]);
   const status = (path: string, host = "own", method = "GET") =>
     answer(new Request(`http://own${path}`, { method, headers: { host } }), files, (name) => name === "own").status;
@@ -21,7 +21,7 @@ Deno.test("the lab serves its own files, to its own address, to be read", () => 
   assertEquals([status("/", "evil.example"), status("/", "own", "POST")], [421, 405]);
 });
 
-Deno.test("the lab shows runs that sim has printed, and gives only the built page an address", async () => {
+Deno.test("lab exits with code 2 on an invalid --run, --url or --out", async () => {
   for (
     const args of [["--run", "a b"], ["--url", "https://example.org/lab/"], ["--build", "--url", "lab"], [
       "--out",
@@ -32,7 +32,7 @@ Deno.test("the lab shows runs that sim has printed, and gives only the built pag
   }
 });
 
-systemTest("the lab ends when it is interrupted, though a page is open that listens to a node", async () => {
+systemTest("the lab exits when it is interrupted, even while a page follows a node's events", async () => {
   // It answers, and then says nothing for ever.
   const node = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },

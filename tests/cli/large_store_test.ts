@@ -88,7 +88,7 @@ Deno.test("a wiped member does not call its peers unreachable while it receives 
   assertEquals([changes, cluster.node("C").replication.transfer.report?.totalKeys], [[], 2]);
 });
 
-Deno.test("a quiet log is silent on short transfers, and prints ever fewer lines and the end of a long one", () => {
+Deno.test("a quiet log omits short transfers, and reports a long one at growing intervals and at its end", () => {
   const lines: string[] = [];
   let nowMs = 0;
   const timers = { now: () => nowMs, set: () => null, clear: () => {} };
@@ -125,7 +125,7 @@ Deno.test("kv put refuses text that would fit only as bytes", async () => {
   assertMatch(noted.join(), /too large as text.*--binary/);
 });
 
-Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer ends, and votes soon after", () => {
+Deno.test("an empty node redirects clients, reports no peer as down after its transfer, and votes soon after", () => {
   const cluster = withWipedNode();
   cluster.isLost = (from) => from === "C";
   cluster.start("C");
@@ -147,7 +147,7 @@ Deno.test("an empty node sends clients elsewhere, blames no peer as its transfer
   assertEquals(answers[0]?.result === "status" && answers[0].peers.map((peer) => peer.answers), [true, true]);
 });
 
-longTest("large values pass through the commands, and doctor understands their segments", async () => {
+longTest("the commands handle large values, and doctor can read their segments", async () => {
   await using servers = await startStore();
   const run = (input: string, ...args: string[]) =>
     paxos(args, new FakeTerminal(new TextEncoder().encode(input), { PAXOS_CONFIG: `${servers.directory}/paxos.json` }));

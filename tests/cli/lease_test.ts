@@ -31,7 +31,7 @@ systemTest("lease commands refuse bad arguments before they contact a node", asy
   }
 });
 
-systemTest("the commands manage leases and their keys", async (t) => {
+systemTest("the lease commands grant, list, renew and revoke leases with their keys", async (t) => {
   await using servers = await startStore();
   const terminalOf = () =>
     new FakeTerminal(new TextEncoder().encode("input"), { PAXOS_CONFIG: `${servers.directory}/paxos.json` });
@@ -123,7 +123,7 @@ Deno.test("keepAlive renews three times per TTL, also through failures, until it
   assertEquals([times, terminal.noted[0]], [[1000, 2000, 3000], "not renewed: unknown: no answer"]);
 });
 
-Deno.test("keepAlive gives up with the reason once waiting cannot help", async () => {
+Deno.test("keepAlive fails with the reason if an outage is permanent", async () => {
   using runtime = new VirtualRuntime();
   const { signal } = new AbortController();
   const terminal = new FakeTerminal();
@@ -136,7 +136,7 @@ Deno.test("keepAlive gives up with the reason once waiting cannot help", async (
   assertEquals(terminal.noted.filter((note) => note.includes("typo")), ["still trying: a typo"]);
 });
 
-Deno.test("keepAlive looks for no cause while a quorum answers", async () => {
+Deno.test("keepAlive does not diagnose an outage while a quorum answers", async () => {
   using runtime = new VirtualRuntime();
   const stopped = new AbortController();
   const renew = () => {
@@ -157,7 +157,7 @@ Deno.test("a lease is described without control characters, and without a time t
   assertEquals([leaseLine(odd, true), ...leaseLines(odd, true)].filter((line) => line.includes("\x1b")), []);
 });
 
-systemTest("the hint for a prefix that begins with a dash has -- before it", () => {
+systemTest("the hint for a prefix that begins with a dash puts -- before the prefix", () => {
   const terminal = new FakeTerminal();
   for (const verb of ["del", "list"]) hintPrefix(verb, "-x/", terminal);
   assertEquals(terminal.noted.map((line) => line.split("paxos ")[1]), ["kv del --prefix -- -x/", "kv list -- -x/"]);

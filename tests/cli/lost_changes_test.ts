@@ -32,7 +32,7 @@ function lostBy(change: Change, found = new Map<string, LostChange>()): string[]
   return [...found.values()].map(({ command, collection, key }) => `${command} ${collection} ${key}`);
 }
 
-Deno.test("a change is lost if no set follows it, at any depth", () => {
+Deno.test("the dry run reports a change at any depth of a value if no set follows it", () => {
   const changes: Change[] = [
     (cart) => cart.items.push("c"),
     (cart) => cart.items.sort(),
@@ -48,12 +48,12 @@ Deno.test("a change is lost if no set follows it, at any depth", () => {
   for (const change of changes) assertEquals(lostBy(change), ['change carts "ann"'], String(change));
 });
 
-Deno.test("a change to a new value is lost if it follows the set", () => {
+Deno.test("the dry run reports a change to a new value that is made after its set", () => {
   const list: number[] = [];
   assertEquals(lostBy((_cart, _carts, other) => [other.set("new", list), list.push(1)]), ['change other "new"']);
 });
 
-Deno.test("a change is not lost if it is stored or undone, or if its item is replaced or deleted", () => {
+Deno.test("the dry run reports no change that is stored or undone, or whose item is replaced or deleted", () => {
   const changes: Change[] = [
     (cart, carts) => [cart.items.pop(), carts.set("ann", cart)],
     (cart, carts) => [cart.items.pop(), carts.set("ann", { items: [] })],
@@ -68,7 +68,7 @@ Deno.test("a change is not lost if it is stored or undone, or if its item is rep
   for (const change of changes) assertEquals(lostBy(change), [], String(change));
 });
 
-Deno.test("a command that throws loses no change", () => {
+Deno.test("the dry run reports no lost change for a command that throws", () => {
   const found = new Map<string, LostChange>();
   const refuse: Change = (cart) => {
     throw new Error(`no ${cart.items.pop()}`);

@@ -35,7 +35,7 @@ const SAVED = { "_machine/": HEADER.value, "_machine/ids/a": '"4998.0"', "_machi
 const BACKUP = fileOf(SAVED, { backup_machine: "log" });
 const instanceOf = (id: string | undefined): number => parseInt(JSON.parse(id!));
 
-systemTest("a machine's items are loaded as a whole", async (t) => {
+systemTest("restore loads a machine's items all together or not at all", async (t) => {
   await using cluster = await start(First, undefined, 2);
   const { client, run, restore, call, values, backup, restorer } = cluster;
   const empty = await backup();
@@ -211,7 +211,7 @@ systemTest("_machine/ is an ordinary prefix in a plain cluster, even with a vali
   await cluster.run(0, ["kv", "del", "--all"]);
 });
 
-systemTest("a fresh machine's recurrence blocks no restore, and the commands page through its timers", async () => {
+systemTest("a new machine's recurring command blocks no restore, and the commands page through timers", async () => {
   const recurring = { tick: { everyMs: 1e12 } };
   await using cluster = await start(machine({ name: "log", collections, commands: { tick() {} }, recurring }));
   const { servers, restore, run } = cluster;

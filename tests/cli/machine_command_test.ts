@@ -31,7 +31,7 @@ Deno.test("the words of a call become JSON, unless they could be read in two way
   }
 });
 
-systemTest("paxos machine shows, calls and mends a state machine", async (t) => {
+systemTest("paxos machine shows a state machine, calls it, and retries its failed work", async (t) => {
   await using cluster = await start(Hall, undefined, 2);
   const run = (code: number, ...words: string[]) => cluster.run(code, ["machine", ...words]);
   const json = async (...words: string[]) => JSON.parse((await run(0, ...words, "--json")).split("\n")[0]!);

@@ -76,7 +76,7 @@ repeatedTest(
 
 const STARTER = new URL("../../src/learn/lab/page/my_strategy.ts", import.meta.url);
 
-longTest("the starter's story counts the nodes of its diagram, and names the lost message", async () => {
+longTest("the starter's counterexample has as many nodes as its diagram, and names the lost message", async () => {
   await withFiles({ "m.ts": Deno.readTextFileSync(STARTER) }, async (dir) => {
     const { printed, noted } = await paxos(["sim", "--node", `${dir}/m.ts`]);
     const lanes = printed.find((line) => /^ +A +B/.test(line))!.match(/\b[A-H]\b/g)!;
@@ -200,7 +200,7 @@ systemTest("serve warns of a NaN delay with its line, and carries on", async () 
   });
 });
 
-Deno.test("an uncaught error from the client library is the state machine's, and one from the node is not", () => {
+Deno.test("an uncaught error counts as the state machine's if it is from the client library, not from the node", () => {
   const from = (file: string) =>
     Object.assign(new Error("x"), { stack: `Error: x\n    at f (${import.meta.resolve(`../../src/${file}`)}:1:1)` });
   assertEquals(["client/client.ts", "node/chain.ts"].map((file) => isOurFault(from(file), "/m.ts")), [

@@ -38,7 +38,7 @@ function createSurvivors(servers: Servers): void {
   Deno.renameSync(`${servers.stateFile("A")}.before-recovery-1`, servers.stateFile("A"));
 }
 
-systemTest("recover passes over a state file whose segment is damaged", async () => {
+systemTest("recover skips a state file whose segment is damaged", async () => {
   await using servers = new Servers();
   createSurvivors(servers);
   const segments = segmentDirectory(servers.stateFile("B"), readState(servers.stateFile("B"))!.state.log!.directory);

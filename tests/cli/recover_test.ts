@@ -63,7 +63,7 @@ longTest("recover continues from a state file, keeps the old files, and refuses 
   assert(await write(client, "next") > token + 1_000_000);
 });
 
-longTest("tokens and ETags of a backup continue above lost writes, with recover and with restore", async () => {
+longTest("fencing tokens and ETags continue above those of lost writes after recover and restore", async () => {
   await using old = new Servers();
   const client = await bootstrap(old);
   await write(client, "saved");
@@ -139,7 +139,7 @@ systemTest("restore warns when it cannot move the instance number forward", asyn
 });
 
 systemTest(
-  "recover keeps rising from a backup of a recovered cluster, and warns if that is ahead of the clock",
+  "recover raises the instance number again for a recovered cluster's backup, and warns if it is ahead of the clock",
   async () => {
     const recover = async (instance: number) => {
       await using servers = new Servers();

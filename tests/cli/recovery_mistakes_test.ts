@@ -100,7 +100,7 @@ longTest(
   },
 );
 
-longTest("a replaced node tells a restarted successor of its newer file, and joins once that is renamed", async () => {
+longTest("a replaced node reports its newer file to a restarted successor, and joins once it is renamed", async () => {
   await using servers = new Servers();
   const config = await replaceCluster(servers);
   await servers.start("A", { join: true });

@@ -156,7 +156,7 @@ systemTest("restore and recover do not wait for the old cluster's wrong clock", 
   assertEquals(await cluster.claim(), 3);
 });
 
-systemTest("what was due by a wrong clock runs soon, and later dates stay", () => {
+systemTest("a restore runs work soon if it was due by the old cluster's wrong clock, and keeps later dates", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claims = ["paused", "released", "failed", "kept", "result"].map((text) => old.begin({ text }));
   const [paused, released, failed, kept, result] = claims;
@@ -183,7 +183,7 @@ systemTest("what was due by a wrong clock runs soon, and later dates stay", () =
   assertEquals(post.listed({ state: "pending" }), later);
 });
 
-systemTest("an action that a worker gave back after the last sign of the wrong clock runs soon", () => {
+systemTest("a restored action runs soon if a worker released it after the last evidence of the wrong clock", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claim = old.begin();
   old.wait(1000);
@@ -191,7 +191,7 @@ systemTest("an action that a worker gave back after the last sign of the wrong c
   assertEquals(reloaded(old).post.claim().map(({ id }) => id), [claim.id]);
 });
 
-systemTest("a result that was moved can still be cancelled by the ID of its action", () => {
+systemTest("a restored result whose time was corrected can still be cancelled by the ID of its action", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claim = old.begin();
   old.do("setBroken", true);
@@ -202,7 +202,7 @@ systemTest("a result that was moved can still be cancelled by the ID of its acti
   assertEquals(post.listed(), []);
 });
 
-systemTest("an ID from an earlier cluster's wrong clock moves no later action or skipped run", () => {
+systemTest("an ID from an earlier cluster's wrong clock does not reschedule a later action or a skipped run", () => {
   const first = postAt(START_MS + YEAR_MS, new Sweeper());
   first.order({ inMs: HOUR_MS });
   const { post: second } = reloaded(first);

@@ -119,7 +119,7 @@ systemTest("an election's writes are flagged from the takeover on, and keep thei
   assertEquals([lost.outcome === "not_chosen" && lost.cause, await values(client)], ["condition", { web: "other" }]);
 });
 
-systemTest("--delete reaches only the keys that the file would have had", async () => {
+systemTest("--delete removes only keys under the prefix that the file covers", async () => {
   await using store = await start();
   const { client, run, file } = store;
   await run(["kv", "import", "-"], '{"app": {"a": 1}, "other": 2}');

@@ -92,7 +92,7 @@ systemTest(
   },
 );
 
-Deno.test("an error without its values keeps its type and place", () => {
+Deno.test("a redacted error keeps its type and source location", () => {
   class LoginError extends Error {
     override name = "LoginError";
   }

@@ -61,7 +61,7 @@ Deno.test("a majority without its volumes serves nothing, and the cluster recove
   assertEquals(findingsOf(ask(cluster), {}), []);
 });
 
-Deno.test("no node is blamed when nothing shows which of two clusters is the right one", () => {
+Deno.test("no node is blamed if it is unknown which of two clusters is the right one", () => {
   const { cluster, mount } = unmounted();
   start(cluster, "ABC");
   cluster.crash("C");

@@ -2,7 +2,7 @@ import { mayCallSetsid } from "../../src/cli/watch/scope.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
-systemTest("setsid counts on a command line unless it runs in the background or before another statement", () => {
+systemTest("mayCallSetsid finds setsid on a command line, unless it is in the background or not last", () => {
   for (const line of ["setsid x", "/usr/bin/setsid x", "env A=1 setsid x", "nice setsid x", "setsid x 2>&1 && y"]) {
     assert(mayCallSetsid(line.split(" ")) && mayCallSetsid(["sh", "-c", line]), line);
   }
@@ -21,7 +21,7 @@ systemTest("setsid counts on a command line unless it runs in the background or 
   }
 }, { needs: ["sh"] });
 
-systemTest("setsid counts in a script if its own process may call it, and a FIFO is not opened", () => {
+systemTest("mayCallSetsid detects setsid in a script whose own process may call it, and opens no FIFO", () => {
   const file = Deno.makeTempFileSync();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(file) };
   const scripts = {

@@ -30,7 +30,7 @@ const PLANNING = { sample: () => ["plan"] };
 const failureOf = (create: () => Replicable, deployed = shop(1)): string =>
   failureLines(dryRun(create, deployed).mistake!).join(" ").replace(/\s+/g, " ");
 
-Deno.test("a sample is bound to the versions in which its call has meant the same", () => {
+Deno.test("a sampled call is bound to all versions in which it has the same meaning", () => {
   const sampleOf = (create: () => Replicable) => boundSampleOf(create())(() => 0, null);
   assertEquals(sampleOf(shop(1)), '["price",1]@1');
   assertEquals(sampleOf(converting(IN_CENTS)), '["price",100]@2');

@@ -210,7 +210,7 @@ longTest("a timer that fails on an old item is explained by the missing field", 
   );
 });
 
-systemTest("a check that fails on a renamed field is not advised to use a default", () => {
+systemTest("the dry run does not suggest a default if a check fails on a renamed field", () => {
   const check = ({ usage }: { usage: { scan(): [string, Item][] } }) => usage.scan().every(([, { count }]) => count);
   assertMatch(
     failureOf(meter({ write: (count) => ({ count }), options: { check } }), meter()),
@@ -218,7 +218,7 @@ systemTest("a check that fails on a renamed field is not advised to use a defaul
   );
 });
 
-systemTest("a bug that the new file has by itself is not blamed on old items", () => {
+systemTest("the dry run does not blame old items for a bug that the new version has on its own", () => {
   const output = failureOf(meter({ write: withTax, bill: () => NaN }), meter());
   assertMatch(output, /the timer bill .*fix what makes it fail/);
   assert(!output.includes("Old items"), output);
@@ -233,7 +233,7 @@ systemTest("the dry run blames an index that throws inside set, in a collection 
   assertMatch(failureOf(meter({ items })), /the index events.broken has failed .*, for events\/u/);
 });
 
-systemTest("storms bind the samples without --from", async () => {
+systemTest("storms bind sampled calls to a version even without --from", async () => {
   const nodeFile = await Deno.makeTempFile({ suffix: ".ts" });
   try {
     await Deno.writeTextFile(

@@ -9,7 +9,7 @@ import { longTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-longTest("the commands continue, resume and restore whatever a store holds", async (t) => {
+longTest("the commands can page, resume and restore, whatever keys and values the store holds", async (t) => {
   await using servers = await startStore();
   const { cluster, nodes, directory } = servers;
   const PAXOS_CONFIG = `${directory}/paxos.json`;
@@ -77,7 +77,7 @@ function busyStore(keyAt: (instance: number) => string): PaxosClient {
   } as unknown as PaxosClient;
 }
 
-longTest("a copy keeps one change of a busy key, and fails before its file outgrows the quota by far", async () => {
+longTest("a store copy keeps one change of a busy key, and fails before its file far exceeds the quota", async () => {
   const listener = { onProgress() {}, retrying() {} };
   using copy = await copyStore(busyStore(() => "a"), {}, listener);
   assertEquals(copy.size, 31);

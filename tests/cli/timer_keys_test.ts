@@ -17,7 +17,7 @@ const Billing = machine({
   },
 });
 
-systemTest("the command line beside a pending and a failed timer", async (t) => {
+systemTest("the commands work on a store that has a pending and a failed timer", async (t) => {
   await using cluster = await start(Billing);
   const { servers, run } = cluster;
   await cluster.call("plan");

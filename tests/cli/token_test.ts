@@ -31,7 +31,7 @@ function setUp() {
   };
 }
 
-systemTest("a running node follows add, rotate, set, retire and remove", async () => {
+systemTest("a running node applies token add, rotate, set, retire and remove without a restart", async () => {
   using it = setUp();
   const step = async (...args: string[]) => {
     const { code, printed } = await it.run(...args);
@@ -60,7 +60,7 @@ systemTest("a running node follows add, rotate, set, retire and remove", async (
   if (Deno.build.os !== "windows") assertEquals(Deno.statSync(it.file).mode! & 0o777, 0o640);
 });
 
-systemTest("limits are added, changed and lifted one by one, and a running node follows", async () => {
+systemTest("token set adds, changes and lifts limits one by one, and a running node applies them", async () => {
   using it = setUp();
   const added = await it.run("add", "app", "--write", "a/", "--max-bytes", "10MB", "--max-leases", "1");
   const after = async (...options: string[]) => {
@@ -80,7 +80,7 @@ systemTest("limits are added, changed and lifted one by one, and a running node 
   assert(!Deno.readTextFileSync(it.file).includes("max"), "a lifted limit leaves no field");
 });
 
-systemTest("a mistaken token command explains itself and leaves the file as it was", async () => {
+systemTest("an invalid token command fails with advice and leaves the file unchanged", async () => {
   using it = setUp();
   const mistakes = {
     "--write-all for every key": ["add", "app", "--write", ""],

@@ -54,7 +54,7 @@ systemTest(
   },
 );
 
-systemTest("backups and exports with bytes, flags and odd keys are intact", async () => {
+systemTest("verify accepts backups and exports with binary values, flags and unusual keys", async () => {
   await using servers = await startStore();
   const client = await servers.client();
   await client.propose("unnamed");

@@ -22,13 +22,13 @@ function watched(events: WatchEvent[], value: string | null, instanceNumber: num
   return Array.fromAsync(watchAcrossRecovery(client, { signal, ...(from !== undefined && { from }) }));
 }
 
-Deno.test("watch follows the gap of a replaced cluster with the current value, or its absence", async () => {
+Deno.test("watch prints the current value, or its absence, after the gap of a replaced cluster", async () => {
   const events = [update(9, "lost"), gap(0, FAR)];
   assertEquals(await watched(events, "kept", 5), [...events, update(5, "kept")]);
   assertEquals(await watched(events, null, null), [...events, update(FAR, null)]);
 });
 
-Deno.test("watch adds nothing to an ordinary gap, a replay, or a value that it delivers anyway", async () => {
+Deno.test("watch prints no extra value after an ordinary gap, in a replay, or if it delivers it anyway", async () => {
   for (const to of [2000, FAR]) assertEquals(await watched([gap(3, to)], "x", 5), [gap(3, to)]);
   assertEquals(await watched([gap(0, FAR)], "x", 5, 0), [gap(0, FAR)]);
   const events = [gap(0, FAR), update(FAR + 1, "new")];

@@ -39,7 +39,7 @@ function notesAfter(fault: string) {
 }
 
 for (const fault of ["a stop signal", "SIGKILL of elect", "SIGKILL of the guard", "SIGKILL of both"]) {
-  longTest(`steps outside the process group end after ${fault}`, async () => {
+  longTest(`child processes outside the command's process group are stopped after ${fault}`, async () => {
     using stack = new DisposableStack();
     const steps = ESCAPES.map(() => stack.use(new Step()));
     const script = ESCAPES.map((escape, index) => `(${escape(steps[index]!.command())}) &`).join(" ");
@@ -137,7 +137,7 @@ longTest("a session gets no SIGTERM while its parent is shutting it down", async
   assertEquals(step.text, "orderly\n");
 }, NEEDS);
 
-longTest("steps are found after the working directory was deleted", async () => {
+longTest("elect finds the command's child processes after the working directory was deleted", async () => {
   using step = new Step();
   const cwd = Deno.makeTempDirSync();
   const { child, ended } = holder(`rmdir ${cwd}; timeout 60 ${step.command()}; true`, {}, cwd);

@@ -32,7 +32,7 @@ systemTest("a service waits for a dead holder's longer TTL, also the default one
   }
 });
 
-systemTest("a contender with the default TTL spares a live holder, and a displaced holder says so", async () => {
+systemTest("a contender with the default TTL leaves a live holder alone, and a displaced one reports it", async () => {
   await using hosts = await start();
   const holder = await hosts.service("a", {}, { ttlMs: 60_000 });
   await hosts.advance(1000);
@@ -73,7 +73,7 @@ systemTest("acquire honours a longer TTL in a full store, keeps value and flags,
   assertEquals(left.outcome === "value" && left.leases, []);
 });
 
-systemTest("a claim fails if the table of leases has no room for its TTL", async () => {
+systemTest("a claim fails if its TTL needs a lease and the table of leases is full", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   for (let count = 0, size = 64; size >= 1;) {
@@ -144,7 +144,7 @@ systemTest("no contender overwrites an ordinary value, even one that resembles i
   assertEquals(hosts.started(), []);
 });
 
-systemTest("one read returns a value with its claim", async () => {
+systemTest("a single read returns both the value of an elected key and its claim", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   const key = "it";
@@ -184,7 +184,7 @@ systemTest("a job's default wait outlasts a dead holder's longer TTL", async () 
 });
 
 systemTest(
-  "a different job fails during and after a run, and the same job is skipped in silence",
+  "a different job fails during and after a run, and the same job is skipped silently",
   async () => {
     await using hosts = await start();
     await hosts.job("a", { tookMs: 5000 });
@@ -260,7 +260,7 @@ systemTest("a job that gives up warns of a silent holder or an old record, but n
   assertMatch(await warningsAfter(0), /a has stopped renewing/);
 });
 
-systemTest("a standby blames the holder neither for an outage nor in an ordinary failover", async () => {
+systemTest("a standby does not warn about the holder during an outage or an ordinary failover", async () => {
   await using hosts = await start();
   const holder = await hosts.service("a", {}, { ttlMs: 60_000 });
   await hosts.advance(1000);
