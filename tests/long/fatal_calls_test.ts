@@ -94,7 +94,7 @@ function supervisedTest(title: string, test: (supervisor: Supervisor) => Promise
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-supervisedTest("a query that exits is refused after two deaths, until its helper is fixed", async (supervisor) => {
+supervisedTest("a query that ends the process is refused after two crashes, until it is fixed", async (supervisor) => {
   assertStringIncludes(await supervisor.run("get", "--key", '["help"]'), "a call of the query help is refused");
   assertEquals(supervisor.deaths, 2);
   assertStringIncludes(await supervisor.run("doctor"), "fatal_call");
@@ -103,7 +103,7 @@ supervisedTest("a query that exits is refused after two deaths, until its helper
   assertStringIncludes(await supervisor.run("get", "--key", '["help"]'), "fixed");
 });
 
-supervisedTest("a repeating timer with endless promises is refused, and its neighbours run", async (supervisor) => {
+supervisedTest("a repeating timer with endless promises is refused, and other timers run", async (supervisor) => {
   await supervisor.run("propose", '["tick",0]');
   await supervisor.logged("a call of the command tick is refused");
   await supervisor.run("propose", '["note","last"]');

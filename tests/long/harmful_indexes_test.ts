@@ -138,7 +138,7 @@ for (const { what, code, cause, deaths } of HARMS) {
 }
 
 for (const [script, letter] of [["Latin-1", "x"], ["text beyond Latin-1", "€"]]) {
-  longTest(`a build with keys of ${script} that exceeds the heap halts, and the node stays up`, async () => {
+  longTest(`an index with keys of ${script} halts before it exceeds the heap, and the node stays up`, async () => {
     await using board = await Board.start("return [rank];", SMALL_HEAP);
     assertEquals(await board.fill(80_000), undefined);
     await board.deploy(`return ["${letter}".repeat(1900), rank];`);
@@ -150,7 +150,7 @@ for (const [script, letter] of [["Latin-1", "x"], ["text beyond Latin-1", "€"]
 }
 
 for (const [size, body] of [["short", "return [rank];"], ["long", 'return ["x".repeat(1000), rank];']] as const) {
-  longTest(`a node that writes have filled gets its indexes with ${size} keys back after a restart`, async () => {
+  longTest(`a node that writes have filled rebuilds its indexes with ${size} keys after a restart`, async () => {
     await using board = await Board.start(body, SMALL_HEAP);
     // A refusal can rest on garbage, so the node is full only once a further attempt adds nothing.
     await until("the node is full", async () => {

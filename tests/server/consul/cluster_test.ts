@@ -13,7 +13,7 @@ import { ask, until } from "./programs.ts";
 import { fullAccess } from "../http/access.ts";
 import { requestTo } from "../http/messages.ts";
 
-systemTest("the cluster routes show the members, and the master as their leader", async () => {
+systemTest("the Consul cluster routes list the members, and report the master as the leader", async () => {
   await using http = await HttpCluster.start({ master: true });
   const get = async (path: string) => (await ask(http.urls[1], "GET", path)).json;
   const addresses = Object.values(http.servers.nodes).map(({ host, port }) => `${host}:${port}`);
@@ -103,7 +103,7 @@ Deno.test("a node that is outvoted while a stale query waits does not answer fro
   }
 });
 
-Deno.test("an unclean path leads to the clean one, but never out of the API", () => {
+Deno.test("a path with redundant slashes or dots redirects to its normalized form, but never out of the API", () => {
   const cases = {
     "kv/a//b?raw&x=%2F": "/v1/kv/a/b?raw&x=%2F",
     "kv//a/./": "/v1/kv/a/",

@@ -56,7 +56,7 @@ systemTest("a session does not erase the record of a finished job", async () => 
   assert(!await hosts.lock());
 });
 
-systemTest("a lock fails if an election overtakes it, but not because of constant plain writes", async () => {
+systemTest("a lock fails if an election takes its key first, but not because of continuous plain writes", async () => {
   await using hosts = await start();
   const { client: { kv }, lock, run } = hosts;
   const elect = () => kv.txn([{ op: "set", key: "it", value: "holder", flags: flagsFor(undefined) }]);

@@ -204,7 +204,7 @@ async function assertShownEverywhere(scene: Scene, node: string, findings: reado
   }
 }
 
-longTest("a lock holder sees no failure while another token leaks, and every view names the shortage", async (t) => {
+longTest("a lock holder is unaffected while another token leaks, and all reports say what has run out", async (t) => {
   await using programs = new Programs();
   const scene = new Scene(programs);
   await using cluster = scene.cluster;

@@ -75,7 +75,7 @@ systemTest("Consul's listings are filtered by the token's rights, and its status
   assertMatch((await it.ask("gone", "GET /values/a")).text, /^Permission denied: the token is unknown/);
 });
 
-Deno.test("a listing of parts skips the rest of each folder", () => {
+Deno.test("a Consul listing with a separator skips the remaining keys of each folder", () => {
   const rows = KEYS.map((key): Row => [key, "", 1]);
   const selection = { key: "", prefix: true, separator: "/", within: [["app/", true]] as const };
   assertEquals(takeRows(seekIn(rows), selection, Infinity).items.map(([key]) => key), [

@@ -91,7 +91,7 @@ function emptyNode(): ReplicatedValue {
 }
 
 for (const condition of ["empty", "lagging"]) {
-  longTest(`the other nodes tell a node that is ${condition} what its transaction has read`, async () => {
+  longTest(`a node that is ${condition} gets the results of its transaction's reads from the other nodes`, async () => {
     await using http = await HttpCluster.start();
     const [a] = http.urls;
     const { json: { ID } } = await ask(a, "PUT", "session/create");

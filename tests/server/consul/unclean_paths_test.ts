@@ -48,7 +48,7 @@ async function setUp() {
   return { http, get, write, block, across, [Symbol.asyncDispose]: () => http[Symbol.asyncDispose]() };
 }
 
-systemTest("a blocking query for an unclean name sees writes and deletions of it and of the clean one", async () => {
+systemTest("a blocking query for an unnormalized key sees changes of it and of the normalized key", async () => {
   await using c = await setUp();
   for (const [name, clean] of [["a//b", "a/b"], ["/c", "c"], ["d/./e", "d/e"], ["f/../g", "g"]] as const) {
     for (const query of ["raw", "raw&stale", "recurse", "keys"]) {
@@ -63,7 +63,7 @@ systemTest("a blocking query for an unclean name sees writes and deletions of it
   assertEquals((await c.across("../txn?raw", "PUT", "../txn")).text, "../txn");
 });
 
-systemTest("a blocking query follows a lock with an unclean name, although the clean name exists", async () => {
+systemTest("a blocking query follows a lock with an unnormalized key, although the normalized key exists", async () => {
   await using c = await setUp();
   const { json: { ID } } = await ask(c.http.url(""), "PUT", "session/create");
   await c.write("PUT", "a/lock");
@@ -73,7 +73,7 @@ systemTest("a blocking query follows a lock with an unclean name, although the c
   }
 });
 
-systemTest("the index of one name hides no older value of the other", async () => {
+systemTest("the index of an unnormalized or normalized key does not hide an older value of the other", async () => {
   await using c = await setUp();
   await c.write("PUT", "a//b");
   await c.write("PUT", "a/b");
@@ -84,7 +84,7 @@ systemTest("the index of one name hides no older value of the other", async () =
   assertEquals((await c.block("a//b?raw", index)).text, "a/b");
 });
 
-systemTest("a query for an unclean name waits its full time, however old the two indexes are", async () => {
+systemTest("a blocking query for an unnormalized key waits its full time, whatever the two indexes are", async () => {
   await using c = await setUp();
   const client = await c.http.servers.client();
   const writes = [["PUT", "a/b"], ["PUT", "a//b"], ["DELETE", "a//b"], ["DELETE", "a/b"]] as const;
@@ -105,7 +105,7 @@ systemTest("a client that follows no redirects gets 404 and an index if neither 
   assertEquals((await c.get("a//b", false)).status, 301);
 });
 
-systemTest("a blocking query finds the clean name when the unclean one is deleted", async () => {
+systemTest("a blocking query returns the normalized key when the unnormalized one is deleted", async () => {
   await using c = await setUp();
   await c.write("PUT", "a/b");
   for (const query of ["raw", "raw&stale", "recurse", "keys"]) {

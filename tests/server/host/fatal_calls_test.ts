@@ -69,7 +69,7 @@ class Host {
   }
 }
 
-systemTest("two deaths refuse a call, but not its neighbours, other arguments or a query of that name", async () => {
+systemTest("two crashes refuse a call, but not other calls, other arguments or a query of that name", async () => {
   using host = new Host();
   host.dieIn(GOOD, BAD, "other");
   assert(!host.refuses(BAD));
@@ -82,7 +82,7 @@ systemTest("two deaths refuse a call, but not its neighbours, other arguments or
   ]);
 });
 
-systemTest("a call that completes between deaths is never refused", async () => {
+systemTest("a call that completes between two crashes is never refused", async () => {
   using host = new Host();
   for (let kills = 0; kills < 5; kills++) {
     host.dieIn(GOOD);
@@ -105,7 +105,7 @@ systemTest("a refusal expires despite further kills, and lasts longer after anot
   }
 });
 
-systemTest("deaths with changing arguments suspend the name for a minute", () => {
+systemTest("crashes with changing arguments suspend all calls of that name for a minute", () => {
   using host = new Host();
   host.dieIn('["plan",1]');
   host.dieIn('["plan",2]');
@@ -116,7 +116,7 @@ systemTest("deaths with changing arguments suspend the name for a minute", () =>
   assert(!host.refuses(GOOD));
 });
 
-systemTest("a changed import or a restart lifts a refusal, and one more death restores it", () => {
+systemTest("a changed import or a restart lifts a refusal, and one more crash restores it", () => {
   using host = new Host();
   host.dieIn(BAD);
   host.write("helper.js", "fixed");
@@ -141,7 +141,7 @@ systemTest("a damaged marker file is ignored", () => {
   }
 });
 
-systemTest("a node without peers runs its suspects one by one, and answers them all", async () => {
+systemTest("a node without peers runs suspected calls one by one, and answers them all", async () => {
   using directory = temporaryDirectory("paxos-test-");
   const path = statePath(directory.path, "embedded", "A").replace(/json$/, "calls");
   const marks: string[] = [];
@@ -158,7 +158,7 @@ systemTest("a node without peers runs its suspects one by one, and answers them 
   }
 });
 
-systemTest("a suspect is not blamed for the promises of a call before it, unless that keeps happening", async () => {
+systemTest("a suspected call is not blamed for an earlier call's promises, unless that keeps happening", async () => {
   using host = new Host();
   host.dieIn(BAD);
   await host.dieInPromisesOf("other", GOOD);

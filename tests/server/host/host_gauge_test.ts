@@ -17,20 +17,20 @@ Deno.test("the history and the segments of one large overwrite leave a small dis
   }
 });
 
-Deno.test("segments that are being deleted make room for an entry's segments, but not for a larger state file", () => {
+Deno.test("segments being deleted count as free space for an entry's segments, but not for a larger state file", () => {
   const limitFor = (segmentBytes: number, deletingBytes: number) =>
     largestEntry(disk(33_500_000, segmentBytes), 2_000_000, deletingBytes);
   assertEquals([limitFor(16e6, 0), limitFor(16e6, 2e6), limitFor(26e6, 20e6)], [550_000, 1_100_000, 550_000]);
 });
 
-Deno.test("a small store gives up hardly any history, and an ample disk none", () => {
+Deno.test("a node discards little history for a small store, and none on a large disk", () => {
   const small = disk(30_000_000);
   assert(keptWeight(small, 10_000) > 0.99 * keptOnDisk(small, 10_000));
   assertEquals(keptWeight(disk(1e10), 2_000_000), keptWeight(disk(1e10), 0));
   assertEquals(keptWeight(disk(10_000_000), 2_000_000), 0);
 });
 
-Deno.test("a new space that has outgrown its limit does not raise the estimate of the young generation", () => {
+Deno.test("a V8 new space above its limit does not raise the estimate of the young generation", () => {
   const MIB = 2 ** 20;
   const estimate = (...samples: [size: number, available: number][]) =>
     Math.max(

@@ -7,7 +7,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { Servers } from "../../support/servers.ts";
 
-systemTest("a node that gives up its reserve logs that, and measures its room at once", async () => {
+systemTest("a node that releases its disk reserve logs that, and measures its free space at once", async () => {
   await using servers = new Servers();
   let failures = 0;
   let hasMeasured = false;

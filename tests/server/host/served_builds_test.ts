@@ -37,7 +37,7 @@ systemTest("a build is recognized by its files and schemas, and not by its build
   assert(!open("first", "tax", "1").hasOwn);
 });
 
-systemTest("a node without peers starts with a file that does not fit, and logs the item", async () => {
+systemTest("a node without peers starts although an item does not fit its schema, and logs the item", async () => {
   using directory = temporaryDirectory("paxos-test-");
   {
     await using node = await runNode({ machine: shopWith("email"), stateDir: directory.path });

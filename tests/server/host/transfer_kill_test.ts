@@ -18,7 +18,7 @@ const MAX_ATTEMPTS = 10;
 
 const hasStore = ({ transfer, usage }: StatusResult) => !transfer && usage?.keys === KEYS;
 
-longTest("a transfer survives kill -9 of its receiver and of its donor, and leaves no remains", async () => {
+longTest("a transfer survives kill -9 of its receiver and of its sender, and leaves no files behind", async () => {
   await using cluster = await Cluster.create();
   await cluster.start();
   await cluster.founded();

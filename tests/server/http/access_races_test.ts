@@ -107,7 +107,7 @@ Deno.test("a streamed list breaks off when its token is removed", async () => {
   await assertRejects(() => response.text(), Error, "incomplete");
 });
 
-Deno.test("the copies of an update share a session and an ID in the log, which no other token can name", async () => {
+Deno.test("retransmitted updates share a session and an ID in the log, which no other token can use", async () => {
   const { as, log } = lagging();
   const sessions: string[] = [];
   for (const token of ["b", "b", "twin"]) {

@@ -33,7 +33,7 @@ function setUp(files: number) {
   return Object.assign(world, { open, pool, accept, fill });
 }
 
-Deno.test("one user may have all files but the reserve, which takes few measurements", () => {
+Deno.test("one user may take all file descriptors but the reserve, and few measurements are needed", () => {
   const world = setUp(1024);
   assertEquals([world.fill("a").length, world.shortages], [1024 - RESERVED, 1]);
   for (let count = 0; count < 100; count++) assertEquals(world.fill("a"), []);
@@ -49,7 +49,7 @@ Deno.test("near the open-file limit, a user keeps its busy connections and repla
   assertEquals([world.fill("a").length, world.open.has(idle), world.open.size], [1, false, 100]);
 });
 
-Deno.test("the connection limit follows the files that the rest of the node opens and closes", () => {
+Deno.test("the connection limit adapts to the file descriptors that the rest of the node opens and closes", () => {
   const world = setUp(100 + RESERVED);
   const links = world.fill("a");
   [world.nowMs, world.files] = [1000, world.files + 10];
@@ -88,7 +88,7 @@ Deno.test("a connection is charged to the user of its latest request, until it i
   assertEquals(pool.used, 0);
 });
 
-Deno.test("a backlog of silent connections passes ever faster, and the grace returns after it", () => {
+Deno.test("the grace period shrinks during a backlog of silent connections, and is restored afterwards", () => {
   const world = setUp(100 + RESERVED);
   world.fill("a");
   const timeOf = (count: number) => {

@@ -23,7 +23,7 @@ const usageOf = (bytes: number, quota = 256 * MB) => ({
   maxLeaseBytes: MB,
 });
 
-Deno.test("connections get the memory that was added for them, and leave a small host room for its store", () => {
+Deno.test("connections may use the memory that was added for them, and leave a small host enough for its store", () => {
   for (const added of [5000 * 68_000, 100_000 * 46_000]) {
     for (
       const [quota, keys, estimate] of [[16 * MB, 50_000, 240], [256 * MB, 825_000, 1115], [
@@ -83,7 +83,7 @@ Deno.test("a fixed certificate gets the listener with Nagle's algorithm only on 
 });
 
 systemTest(
-  "each kind of port charges for its connections, and one without keepalive closes abandoned ones",
+  "each kind of port counts the memory of its connections, and one without keepalive closes abandoned ones",
   async () => {
     const authority = new Authority();
     for (const [isFixed, bytes] of [[null, 18_000], [false, 46_000], [true, 25_000]] as const) {

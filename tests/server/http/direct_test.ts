@@ -83,7 +83,7 @@ Deno.test("a write that the local node leaves unanswered goes to another node wi
   assertEquals(network.tags("B"), [copies[0]!.update.session.slice(1).join(" ")]);
 });
 
-Deno.test("a silent local node delays one read, and is used again once it is in touch", async () => {
+Deno.test("a silent local node delays one read, and is used again once it reaches a quorum", async () => {
   using network = twoNodes();
   using own = await setUp(network);
   Object.assign(own.local, { script: () => null, isInTouch: false });

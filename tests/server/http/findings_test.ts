@@ -18,7 +18,7 @@ const refusal = (code: string, token?: string) => ({
   next: "act",
 });
 
-Deno.test("each level of the store becomes a finding at its threshold", () => {
+Deno.test("the store's usage produces a finding at each threshold", () => {
   const codesAt = (usage: object, more: Levels = {}) =>
     statusFindings("A", { usage: { ...USAGE, ...usage }, ...more }).map(({ code }) => code);
   assertEquals(codesAt({ bytes: 899, leaseBytes: 799, keys: 0.9 * MAX_KEYS - 1 }), []);
@@ -51,7 +51,7 @@ Deno.test("a refusal is listed once per code and token, for a minute after the l
   assertEquals([recent.list().length, recent.list().at(-1)!.token], [16, "t99"]);
 });
 
-Deno.test("the log has a shortage once per token, and again after it was absent for ten minutes", () => {
+Deno.test("the log reports an exhausted resource once per token, and again after ten minutes without it", () => {
   let nowMs = 0;
   const logged: unknown[] = [];
   const monitor = new CapacityMonitor("A", () => ({}) as never, (event) => logged.push(event), () => nowMs);
@@ -69,7 +69,7 @@ Deno.test("the log has a shortage once per token, and again after it was absent 
   assertEquals(logged[0], { kind: "trouble", text: "polls; act" });
 });
 
-systemTest("the log, status, doctor, /status and the metrics show the same shortages, and no probe fails", async () => {
+systemTest("the log, status, doctor, /status and the metrics agree on what has run out, and probes pass", async () => {
   await using it = await startWithTokens({ a: { ...TOKEN_A, maxLeases: 0 }, b: TOKEN_B });
   const get = async (path: string) => (await it.ask("b", `GET ${path}`)).text;
   const warnings = async (): Promise<NodeFinding[]> =>
@@ -102,7 +102,7 @@ systemTest("the log, status, doctor, /status and the metrics show the same short
   for (const path of ["/readyz", "/healthz", "/livez"]) assertEquals((await it.ask("", `GET ${path}`)).status, 200);
 });
 
-systemTest("a write that is too large for the remaining room is a warning that does not fail doctor", async () => {
+systemTest("a write that is too large for the remaining space causes a warning, but does not fail doctor", async () => {
   await using it = await startWithTokens();
   const levels = async () =>
     JSON.parse((await it.ask("b", "GET /status")).text).findings

@@ -63,7 +63,7 @@ const MALFORMED: Record<string, string> = {
   "a TLS handshake": "\x16\x03\x01\x02\x00\x01\x00",
 };
 
-Deno.test("a valid request and the one behind it are answered alike, wherever the reads end", async () => {
+Deno.test("two pipelined requests get the same answers however the input is split into reads", async () => {
   for (const [name, [request, answer]] of Object.entries(ACCEPTED)) {
     const input = request + NEXT;
     for (const pieces of [[...input], ...[...input].map((_, at) => [input.slice(0, at), input.slice(at)])]) {
@@ -117,7 +117,7 @@ Deno.test("a response states its length in bytes, and has no content after HEAD 
   assertMatch(await serveInMemory([NEXT], () => notModified('"1"')), /^HTTP\/1.1 304 .*\r\netag: "1"\r\n\r\n$/s);
 });
 
-Deno.test("a streamed response to HEAD is cancelled, so that it gives up its share", async () => {
+Deno.test("a streamed response to HEAD is cancelled, so that it releases its resources", async () => {
   const stream = streamed();
   assertMatch(await serveInMemory([head("HEAD /")], () => stream.response), /chunked\r\n\r\n$/);
   assert(stream.isCancelled);

@@ -27,7 +27,7 @@ const Seats = machine({
 const createMachine = () => new Seats();
 const KEY = '["guest","7C"]';
 
-systemTest("live queries", async (t) => {
+systemTest("HTTP serves the live queries of a state machine", async (t) => {
   const tokens = new TestTokens({ viewer: { read: ["_machine/queries/guest/"] } });
   await using cluster = await HttpCluster.start({ createMachine, tokens });
   const { servers } = cluster;

@@ -20,14 +20,14 @@ function withValue() {
   return { observed: { node } as ServerView, loseStep };
 }
 
-Deno.test("/status shows no value after a lost step", () => {
+Deno.test("/status shows no value after a step of the node was interrupted", () => {
   const { observed, loseStep } = withValue();
   assertEquals(defaultValueOf(observed)?.value, "chosen");
   loseStep();
   assertEquals(defaultValueOf(observed), null);
 });
 
-Deno.test("/events is refused after a lost step, and the refused reader holds no place", () => {
+Deno.test("/events is refused after an interrupted step, and the refused reader holds no slot", () => {
   const { observed, loseStep } = withValue();
   const shares = createShares("A", { add() {} });
   const feed = new EventFeed("A");
@@ -44,7 +44,7 @@ Deno.test("/events is refused after a lost step, and the refused reader holds no
   }
 });
 
-Deno.test("no route reads the node's own store after a lost step", () => {
+Deno.test("no route reads the node's own store after an interrupted step", () => {
   const cluster = new VirtualCluster();
   cluster.run(5000);
   const node = cluster.node("A");

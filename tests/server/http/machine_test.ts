@@ -31,7 +31,7 @@ const Notes = machine({
   queries: { all: ({ notes }) => notes.scan({ limit: 1000 }).length, echo: (_, given: unknown) => given },
 });
 
-systemTest("HTTP beside a state machine", async (test) => {
+systemTest("the HTTP routes work on a cluster that runs a state machine", async (test) => {
   const records: AuditRecord[] = [];
   await using cluster = await HttpCluster.start({
     createMachine: () => new Notes(),

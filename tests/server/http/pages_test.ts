@@ -143,7 +143,7 @@ systemTest("a list of several pages is a snapshot under steady writes, on every 
   }
 });
 
-Deno.test("a streamed list breaks off if a page fails, and gives its place to the next", async () => {
+Deno.test("a streamed list is aborted if a page fails, and frees its slot for the next list", async () => {
   const shares = createShares("A", { add() {} });
   const options = { shares, quorum: { isCutOff: false }, stopping: new AbortController().signal } as never;
   async function* pages() {

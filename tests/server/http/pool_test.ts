@@ -55,7 +55,7 @@ function setUp(options: PoolOptions) {
 
 const statesOf = (claims: readonly Claim[]) => claims.map(({ state }) => state).join(" ");
 
-Deno.test("a lone user gets the whole pool, even after others have used it", () => {
+Deno.test("a single user can claim the whole pool, even after others have used it", () => {
   for (const preempts of [false, true]) {
     using world = setUp({ limit: 10, preempts });
     world.take("earlier").release();
@@ -67,7 +67,7 @@ Deno.test("a lone user gets the whole pool, even after others have used it", () 
   }
 });
 
-Deno.test("the largest user of a full pool gives way, until the shares are equal", () => {
+Deno.test("the largest user of a full pool loses claims until the shares are equal", () => {
   using world = setUp({ limit: 12, preempts: true });
   const { pool, take, fill } = world;
   const small = [take("small"), take("small")];
@@ -104,7 +104,7 @@ Deno.test("a stalled claim ends only when the pool is full and somebody needs it
   assertEquals([take("a").state, claims[1]!.state], ["held", "ended"]);
 });
 
-Deno.test("a transfer that moves is never ended, and a smaller user gets its share beyond the limit", async () => {
+Deno.test("a progressing transfer is never evicted, and a smaller user gets its share beyond the limit", async () => {
   using world = setUp({ limit: 10 });
   const { fill, pool, time } = world;
   const claims = fill("a");

@@ -18,7 +18,7 @@ const Notes = machine({
   queries: { read: ({ notes }) => notes.get("only") },
 });
 
-systemTest("every route takes back a tag that a compressing proxy has altered", async (t) => {
+systemTest("every route accepts an ETag that a compressing proxy has altered", async (t) => {
   await using http = await HttpCluster.start({ createMachine: () => new Notes() });
   for (const [proxy, form] of Object.entries(FORMS)) {
     await t.step(proxy, async () => {

@@ -53,7 +53,7 @@ Deno.test("one check ends all long polls of a node that is cut off, except local
   assertEquals([a.ended, a.calls.read], [["cut_off", "cut_off", "cut_off"], 0]);
 });
 
-Deno.test("a long poll that begins on a node that is out of touch does not wait for its read to time out", async () => {
+Deno.test("a long poll that begins on a node without a quorum does not wait for its read to time out", async () => {
   using a = setUp();
   a.cluster.isolate("A");
   a.cluster.run(5000);

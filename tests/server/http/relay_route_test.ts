@@ -81,7 +81,7 @@ Deno.test("/rpc measures the latency of reads and writes, but not of polls and r
   assertEquals(measured, ["read", "write"]);
 });
 
-Deno.test("/rpc treats a former member as silent, and sends clients elsewhere while it is cut off", async () => {
+Deno.test("/rpc treats a former member as silent, and redirects clients while its node is cut off", async () => {
   const { node, post } = setUp();
   for (const isInTouch of [true, false]) {
     node.health.isInTouch = isInTouch;

@@ -128,7 +128,7 @@ systemTest("the only token that writes may use the whole reserve for locks", asy
   assert(bytes > LEASED_RESERVE_BYTES, `${bytes} bytes`);
 });
 
-systemTest("a concurrent leak through all nodes leaves room for another token's lock", async () => {
+systemTest("a token that leaks through all nodes at once leaves space for another token's lock", async () => {
   await using it = await startWithTokens();
   await it.setQuota(QUOTA);
   await Promise.all([..."ABC".repeat(8)].map((node) => leakKeys(it, node)));
@@ -155,7 +155,7 @@ systemTest("a token at its limit can replace a folder, and its finding ends with
   assert(!await isReported());
 });
 
-systemTest("a leak gets no new part of the reserve when a node counts its store again", async () => {
+systemTest("a leaking token gets no more of the reserve when a node recounts its store", async () => {
   await using it = await startWithTokens();
   await it.setQuota(QUOTA);
   for (let round = 0; round < 6; round++) {

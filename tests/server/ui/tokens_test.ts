@@ -7,7 +7,7 @@ import { visit } from "./visit.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-chromiumTest("the page says what is running short, and what each token uses", async () => {
+chromiumTest("the page shows which resources are nearly exhausted, and what each token uses", async () => {
   const tokens = new TestTokens({
     shop: { write: ["shop/"], maxBytes: 20_000, maxLeases: 5 },
     mail: { write: ["m/"] },

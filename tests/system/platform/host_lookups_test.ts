@@ -1,7 +1,7 @@
 import { HostLookups } from "../../../src/system/platform/host_lookups.ts";
 import { assertEquals, assertRejects } from "../../assert.ts";
 
-Deno.test("names that begin to hang take one turn together, and delay neither known nor new names", async () => {
+Deno.test("DNS lookups that begin to hang wait together, and delay neither known nor new names", async () => {
   const hanging = Promise.withResolvers<string[]>();
   let dead: string[] = [];
   let asked: string[] = [];

@@ -21,7 +21,7 @@ function select(lineage: Lineage, ...rows: Row[]): number[] {
   return lineage.select(listed).map(({ pid }) => pid).sort();
 }
 
-Deno.test("a lineage keeps orphans and their sessions, but not the group that the command shares", () => {
+Deno.test("a process tree includes orphans and their sessions, but not the group that the command shares", () => {
   const lineage = new Lineage([[20, null]]);
   assertEquals(
     select(lineage, [10, 1, 10, 10], [11, 10, 10, 10], [22, 21, 22, 22], [21, 20, 10, 10], [20, 10, 10, 10]),
@@ -30,14 +30,14 @@ Deno.test("a lineage keeps orphans and their sessions, but not the group that th
   assertEquals(select(lineage, [10, 1, 10, 10], [21, 1, 10, 10], [24, 1, 23, 22]), [21, 24]);
 });
 
-Deno.test("a lineage leaves out a process that reuses an ID", () => {
+Deno.test("a process tree excludes a process that reuses a PID", () => {
   const lineage = new Lineage([[20, null]]);
   assertEquals(select(lineage, [20, 1, 20, 20], [21, 20, 21, 20]), [20, 21]);
   assertEquals(select(lineage, [20, 1, 20, 20, 2], [30, 20, 20, 20, 2]), []);
   assertEquals(select(lineage, [31, 1, 21, 21, 3]), []);
 });
 
-Deno.test("a lineage takes a reported process only if it is listed with the same start time", () => {
+Deno.test("a process tree includes a reported process only if it is listed with the same start time", () => {
   const rows = [[20, 20, 1], [21, 20, 2], [30, 30, 2], [41, 40, 2]] as const;
   const listed = rows.map(([pid, session, started]) => ({
     pid,

@@ -176,7 +176,7 @@ Deno.test("the crash search detects a missing sync of a segment, of its director
   }
 });
 
-Deno.test("a full disk stops the node with advice, loses nothing, and leaves no debris after the next start", async () => {
+Deno.test("a full disk stops the node with advice, loses nothing, and leaves no stray file after a start", async () => {
   await searchFullDisks(1, firstTransfer, 7);
 });
 

@@ -175,7 +175,7 @@ Deno.test("on Windows no directory is opened, and the keys survive a restart", a
   await next.receive(false);
 });
 
-Deno.test("a transfer asks for more only once its segments are written, unless the request is repeated", async () => {
+Deno.test("a transfer requests more only once its segments are written, unless the request is repeated", async () => {
   const { state, instanceNumber } = await running();
   const [page] = state.contents!.page("", Infinity);
   for (const requests of [["first"], ["first", "repeated"]]) {

@@ -88,7 +88,7 @@ Deno.test("a vote without updates changes no data, but its skip counts", () => {
   assertEquals([rows, instanceNumber], [[["a", "1", 2], ["b", "2", 1]], 1000]);
 });
 
-Deno.test("a vote keeps the shortage for which its commands were refused", () => {
+Deno.test("a converted vote keeps the limit on space under which its commands were refused", () => {
   const vote = { updates: [write('["add"]', "")], outputs: [{ writes: [["_machine/c/k", "1"] as const] }] };
   const shortage = { result: "no room", maxBytes: 0, maxLeaseBytes: 0 };
   const counts = [vote, { ...vote, shortage }].map((vote) => converted({ ...KEYED, version: 8 }, vote).rows.length);
@@ -109,7 +109,7 @@ Deno.test("a vote of 0.9 may overwrite the key of an election, and has no reserv
   assertEquals(valuesAfter({ updates, version: PROTOCOL_VERSION }), ["me", "holder"]);
 });
 
-Deno.test("a vote of 0.9 may use the room of failed timers, and drops a failure that does not fit", () => {
+Deno.test("a vote of 0.9 may use the space of failed timers, and drops a failure that does not fit", () => {
   const timer = "_machine/.timers/t";
   const machine = [
     ["_machine/", '{"name":"m","version":1}', 1],
