@@ -116,7 +116,7 @@ Deno.test("the scanner accepts and returns the same as @std/jsonc, for damaged d
   assert(accepted > 100, `only ${accepted} documents were valid`);
 });
 
-Deno.test("a small backup is indented JSON with its header first", async () => {
+Deno.test("writeBackup formats a small backup as indented JSON, with its header first", async () => {
   const items = [{ key: "", value: "u" }, { key: "a\n", value: '"', flags: "7" }, {
     key: "b",
     value: "/w==",

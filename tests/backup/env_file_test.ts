@@ -61,7 +61,7 @@ Deno.test("a backslash before the closing quote does not swallow the next line",
   }
 });
 
-Deno.test("a list of words is refused, and so is a replaced value that was malformed or has been used", () => {
+Deno.test("a .env file is refused if it is a word list, or replaces a malformed or already used value", () => {
   for (const text of ["one\ntwo", "A=$X\nB=${A}\nA=1", "A=$X\nA=${A}", 'A="x\nB="y"\nA=1']) {
     assertEquals(readEnv(text).values, null, text);
   }

@@ -85,7 +85,7 @@ Deno.test("--document refuses unknown documents, names beside profile expression
   assertStringIncludes(select("in", "a=1\n#---\na=2", "1").notes[0]!, "--document needs --format");
 });
 
-Deno.test("a .properties separator has three hyphens, no indentation and no like comment next to it", () => {
+Deno.test("a .properties document ends at three unindented hyphens, unless a similar comment is next to them", () => {
   const separates = (lines: string) => select("in.properties", `a=1\n${lines}\nb=2`, "2").values !== null;
   for (const lines of ["#--- ", "# c\n!---", "# c\n\n#---"]) assertEquals(separates(lines), true, lines);
   for (const lines of [" #---", "#----", "# c\n#---", "!---\n! c", "c=\\\n#---"]) {

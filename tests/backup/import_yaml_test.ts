@@ -64,12 +64,12 @@ Deno.test("YAML expands aliases, merges and block scalars, however the file was 
   }
 });
 
-Deno.test("an empty element of a YAML list does not move the elements that follow it", () => {
+Deno.test("an empty element of a YAML list keeps the indexes of the later elements unchanged", () => {
   const { values } = read("a:\n- b:\n  - # none\n\n- -\n- c\nd: |\n  -\n  - e");
   assertEquals(values, { a: '[{"b":[null]},[null],"c"]', d: "-\n- e\n" });
 });
 
-Deno.test("YAML tells null from text, and a merge from a name, whatever comes before them", () => {
+Deno.test("YAML import distinguishes null from text, and a merge key from a name, whatever precedes them", () => {
   const { values } = read('a: |- # text\n  null\nb: >2-\n  ~\nc: {"d" :null}\nf: #>-\n  ~\n# or use >-\n<<: {e: 1}');
   assertEquals(values, { a: "null", b: "~", e: "1" });
 });

@@ -10,7 +10,7 @@ function loaded(values: Record<string, string>): Record<string, string> {
   return Object.fromEntries(Array.from(kept.items(), ({ key, value }) => [key, value]));
 }
 
-Deno.test("index rows and the steps that fill them are dropped, and other steps stay", () => {
+Deno.test("withoutIndexRows drops index rows and the steps that fill them, and keeps other steps", () => {
   const conversion = { id: "2 1/1 each orders", version: 2, kind: "each", target: "orders" };
   const filling = { id: "index orders", version: 2, kind: "index", target: "orders" };
   const { [LAYOUT]: layout, ...others } = loaded({
@@ -23,7 +23,7 @@ Deno.test("index rows and the steps that fill them are dropped, and other steps 
   assertEquals(JSON.parse(layout!).steps, [conversion]);
 });
 
-Deno.test("a layout without indexes, or a damaged one, keeps its text", () => {
+Deno.test("withoutIndexRows leaves a layout unchanged if it has no indexes or is damaged", () => {
   for (const text of ['{"indexes":{},"unfilled":[],"steps":[],"deploy":{}}', "{", "null", '{"indexes":{"a":0}}']) {
     assertEquals(loaded({ [LAYOUT]: text }), { [LAYOUT]: text });
   }

@@ -45,7 +45,7 @@ systemTest("a new configuration does not hide the data of a node that ran withou
   assertEquals(await countStart(path, { stateDir: "state", config }), "2");
 });
 
-systemTest("a node that misses its configuration does not start empty beside its data", async () => {
+systemTest("runNode does not start empty beside existing data if it cannot find its configuration", async () => {
   using directory = temporaryDirectory("paxos test ");
   const { path } = directory;
   Deno.writeTextFileSync(`${path}/paxos.json`, CONFIGURATION);

@@ -10,7 +10,7 @@ const Shop = machine({
   queries: { left: () => 7 },
 });
 
-systemTest("get, update and acquire take a key that looks like a query for a key", async () => {
+systemTest("get, update and acquire treat a key that looks like a query as an ordinary key", async () => {
   await using node = await runNode({ machine: Shop, temporary: true });
   const { client } = node;
   for (const key of ['["left"]', '[ "left"]', '["tenant",1]']) {

@@ -31,7 +31,7 @@ async function warningsWith(changes: Partial<ServerPlatform>): Promise<string> {
   return warnings.filter((text) => text.includes("bug of paxos")).join();
 }
 
-systemTest("this runtime passes the self-tests", async () => {
+systemTest("the current runtime passes the self-tests of the runtime internals that a node uses", async () => {
   assertEquals(await warningsWith({}), "");
 });
 

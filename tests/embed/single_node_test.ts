@@ -75,7 +75,7 @@ systemTest("temporary nodes are independent, serve other clients, and leave noth
   }));
 }, SANITIZED);
 
-systemTest("changing an answer does not change the node", async () => {
+systemTest("modifying the result of a call does not change the node's state", async () => {
   await using node = await runNode({ temporary: true });
   Object.assign((await node.client.status("A"))!.members[0]!, { name: "Z" });
   assertEquals((await node.client.status("A"))!.members[0]!.name, "A");

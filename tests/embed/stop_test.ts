@@ -36,7 +36,7 @@ systemTest("stop finishes the calls that have begun, refuses later ones, and fai
   assertEquals((await node.health("livez")).status, 503);
 }, { sanitizeOps: true, sanitizeResources: true });
 
-systemTest("stop finishes a call of several requests, but begins none", async () => {
+systemTest("stop lets a call of several requests finish, but starts no new one", async () => {
   const slowly = () => new Promise<string>((resolve) => setTimeout(() => resolve("x"), 20));
   const calls: [(node: EmbeddedNode) => Promise<{ outcome: string }>, string[]][] = [
     [({ client }) => client.update(slowly), ["chosen", "not_chosen"]],

@@ -144,7 +144,7 @@ Deno.test("the layer check rejects Deno in pages, and the DOM in the lab's model
   );
 });
 
-Deno.test("the layer check keeps the files of the npm package portable, and their hands off the process", () => {
+Deno.test("the layer check rejects APIs that Node.js lacks, and process control, in the npm package's files", () => {
   const check = (source: string, path = "src/system/storage/a.ts") =>
     violations(new Map([["src/embed/run_node.ts", 'import "../system/storage/a.ts";'], [path, source]]));
   const wrong = {

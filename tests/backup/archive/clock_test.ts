@@ -50,7 +50,7 @@ class Run extends SampleArchive {
 }
 
 for (const [direction, errorMs] of [["ahead", 40 * DAY_MS], ["behind", -40 * DAY_MS]] as const) {
-  systemTest(`a clock that is ${direction} for some minutes selects no later point, and drops nothing early`, () => {
+  systemTest(`an archive selects no later point and prunes nothing early if a clock is briefly ${direction}`, () => {
     using run = new Run();
     run.pass(10);
     run.pass(5, errorMs);

@@ -67,7 +67,7 @@ longTest("the correct answers meet the combined goals, unless two share a timer'
   assert(failures(COMBINED_GOALS.slice(-1), { ...answers, ...clashing }).length > 0);
 });
 
-Deno.test("a seed draws other storms, the same each time, and the usual ones follow", () => {
+Deno.test("an exercise seed adds other storms reproducibly, before the usual ones", () => {
   const goal = EXERCISES[0]!.goals[0]!;
   const plansOf = (seed?: number) => {
     const plans: string[] = [];
@@ -95,7 +95,7 @@ Deno.test("promises that are copied unchanged end a run at once, with their own 
   }
 });
 
-Deno.test("counted work stops an answer that waits in a loop, or never rests", async () => {
+Deno.test("the work limit stops an answer that busy-waits or never becomes idle", async () => {
   for (
     const [code, reason] of [
       ["for (const end = this.env.now() + 1; this.env.now() < end;);", /in a loop/],
@@ -165,7 +165,7 @@ longTest(
   },
 );
 
-longTest("each baseline ends with its own master, and a failover begins with another", async () => {
+longTest("each baseline run ends with the expected master, and a failover starts with a different one", async () => {
   const Node = compose(WITH_LEASE, await load("lease", CORRECT.lease));
   const mastersOf = (plan: Plan) => simulate(plan, Node).masters.flatMap(({ node }) => node ?? []).join(" ");
   assertEquals(BASELINES.map(({ plan }) => mastersOf(plan)), ["A", "B", "C", "C A", "C B", "B C", "A"]);

@@ -94,7 +94,7 @@ Deno.test("the chains show each node's own value when they disagree", () => {
   assertEquals([first, second], ["tea", "coffee"], "also if no majority has chosen either");
 });
 
-Deno.test("renewals of a lease push no value out of the chains", () => {
+Deno.test("lease renewals do not displace values from the lab's chains", () => {
   const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
   elect(run, "B");
   decide(run, "B", "tea");
@@ -103,7 +103,7 @@ Deno.test("renewals of a lease push no value out of the chains", () => {
   assertMatch(chainsOf(run.last).headings[2]!, /^@3–\d+$/);
 });
 
-Deno.test("the lab calls each message what the terminal calls it", () => {
+Deno.test("the lab names each message as the terminal does", () => {
   const run = new Run(FREE_PLAY);
   for (const name of ["A", "B"]) submit(run, name, "tea", true);
   wait(run, 1000);

@@ -24,7 +24,7 @@ systemTest("every lesson has excerpts, and each is a few whole lines of its file
   assertMatch(excerpts.promises![0]!.text, /^\/\*\* .*\nreceivePrepare\(/);
 });
 
-systemTest("a renamed method fails the build of the page", () => {
+systemTest("building the page fails if a method in an excerpt was renamed", () => {
   const renamed = (path: string) => read(path).replaceAll("safeValue", "pickValue");
   assertThrows(() => extractExcerpts(renamed), Error, "src/paxos/instance/proposer.ts has no method safeValue");
 });

@@ -32,7 +32,7 @@ browserTest("the diagram rewinds the nodes and the code of a lesson, and the but
   assertEquals(await page.locator(".stage.past").count(), 0);
 });
 
-browserTest("a story opens at its cause, steps through its events, and shows markup as text", async ({ open }) => {
+browserTest("a failed run opens at its cause, steps through its events, and shows markup as text", async ({ open }) => {
   const markup = "<img src=x>";
   const events = STORY.events.map((event) => ({ ...event, effect: markup }));
   const page = await open(`#run=${await encodeStory({ ...STORY, verdict: [markup], events })}`, [390, 844]);
@@ -58,7 +58,7 @@ browserTest("a click in the diagram rewinds free play while a message is flying"
   assertEquals(await page.locator(".card .promised").allTextContents(), ["promised 7.A", "", ""]);
 });
 
-browserTest("a diagram that is scrolled up stays there, and a master's renewals swallow no click", async ({ open }) => {
+browserTest("a diagram keeps its scroll position, and a master's renewals do not cancel a click", async ({ open }) => {
   const page = await open("#play", [1366, 500]);
   await page.getByLabel("Speed").selectOption("8");
   await page.getByLabel("MasterLease").check();

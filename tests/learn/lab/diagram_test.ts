@@ -147,7 +147,7 @@ Deno.test("later events do not move earlier rows", () => {
   assertEquals(ys(Infinity).slice(0, 12), ys(12));
 });
 
-Deno.test("turned labels collide only where they really cover each other", () => {
+Deno.test("rotated labels collide only where they really overlap", () => {
   const at = (y: number) => cornersOf({ x: 0, y, width: 100, height: 10, angle: 0.5 });
   assertEquals([collide(at(0), at(10)), collide(at(0), at(13))], [true, false]);
 });

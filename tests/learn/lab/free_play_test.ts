@@ -27,7 +27,7 @@ import { summarize } from "./summarize.ts";
 /** Matches every verdict that reports a safety violation. */
 const ALARM = /A rule is broken|They disagree|at the same time/;
 
-Deno.test("writing the same value twice decides twice, and raises no alarm", () => {
+Deno.test("free play decides twice and reports no violation if the same value is written twice", () => {
   const run = new Run(DEFAULT_START);
   // More writes than the lab has clients.
   const drinks = ["tea", "tea", "coffee", "tea", "tea", "tea", "tea", "tea", "tea", "coffee"];
@@ -71,7 +71,7 @@ for (let bits = 0; bits < 8; bits++) {
   });
 }
 
-Deno.test("MasterLease switches the other strategies on, and goes off with any of them", () => {
+Deno.test("enabling MasterLease enables the other strategies, and disabling any of them disables it", () => {
   const all = withStrategy(withStrategy(FREE_PLAY, "Resolution", false), "MasterLease", true);
   assertEquals([all.strategies, all.master], [STRATEGIES, true]);
   const fewer = withStrategy(all, "Synchronization", false);
@@ -95,7 +95,7 @@ Deno.test("a stalled run finishes once Resolution is switched on, and its link h
   }
 });
 
-scaledTest("random moves in free play never raise an alarm while all rules are on", (scale) => {
+scaledTest("random moves in free play never report a violation while all rules are enabled", (scale) => {
   const seeds = scale(8, 64);
   let decisions = 0;
   for (let seed = 0; seed < seeds; seed++) {

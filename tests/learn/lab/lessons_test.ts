@@ -164,7 +164,7 @@ function describe({ run, chartedFrom, visibility }: LessonProgress, withCost: bo
   });
 });
 
-Deno.test("a lost exercise says so, and can be tried again", () => {
+Deno.test("a lesson reports a failed attempt at its exercise, and lets the student retry", () => {
   const duel = new LessonProgress(LESSONS.find(({ id }) => id === "backoff")!);
   deliver(duel.run, "A>B prepare", "B>A promise", "A>B accept");
   const masters = new LessonProgress(CHALLENGES[1]!);
@@ -201,12 +201,12 @@ Deno.test("in lessons 8 to 12 the student acts in every step but the last, which
   assertEquals(LESSONS.flatMap(exerciseOf), ["round 1", "resolution 2", "synchronization 3", "skipping 4", "leases 5"]);
 });
 
-Deno.test("a lesson points to every exercise", () => {
+Deno.test("every exercise is mentioned by a lesson", () => {
   const notes = LESSONS.flatMap(({ steps }) => steps.flatMap(({ notes = [] }) => notes)).join();
   for (const index of EXERCISES.keys()) assert(notes.includes(`paxos exercise ${index + 1}`), `exercise ${index + 1}`);
 });
 
-Deno.test("C cannot tell the two cases of lesson 4 apart, and both end with tea", () => {
+Deno.test("in lesson 4, node C cannot distinguish the two cases, and both choose tea", () => {
   const [before, after] = LESSONS[3]!.steps.flatMap(({ cases }) => cases === undefined ? [] : [cases.map(begin)]);
   const [arrived, lost] = before!.map(({ last }) => ({
     cards: ["B", "C"].map((name) => ({ ...last.nodes.get(name)!, state: null })),

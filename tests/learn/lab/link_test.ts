@@ -67,12 +67,12 @@ longTest("the lab link printed by `paxos sim` replays the shrunk failure", async
   assertEquals(summarize((await decodeRun(await encodeRun(run, run.last.index))).last), summarize(run.last));
 });
 
-Deno.test("a link tells a story from a run", async () => {
+Deno.test("decoding a link distinguishes a failed exercise run from a lab run", async () => {
   assertEquals(await decodeRunOrStory(await encodeStory(STORY)), STORY);
   assert(await decodeRunOrStory(await encodeRun(new Run(DEFAULT_START), 0)) instanceof Run);
 });
 
-Deno.test("a story with a damaged field is rejected", async () => {
+Deno.test("a link to a failed exercise run is rejected if a field is damaged", async () => {
   const withEvent = (change: object) => ({ events: STORY.events.with(2, { ...STORY.events[2]!, ...change }) });
   const changes = [
     { title: 1 },

@@ -282,7 +282,7 @@ browserTest("feedback stays with its question, and both can be reread later", as
   assertEquals(await page.locator(".earlier").isVisible(), false);
 });
 
-browserTest("Enter submits a drink once, and a long one leaves room for its instance", async ({ open }) => {
+browserTest("Enter submits a value once, and a long value does not hide its instance number", async ({ open }) => {
   const page = await open("#play", [390, 664]);
   await removePauses(page);
   await page.fill(".tell input", "orange juice");

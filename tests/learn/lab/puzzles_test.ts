@@ -33,7 +33,7 @@ longTest("with all rules on, no position of the board has a disagreement, so eac
   }
 });
 
-Deno.test("a dead end names the adoption that caused it", () => {
+Deno.test("an unwinnable puzzle position names the adopted value that caused it", () => {
   const board = new Board({ missing: MISSING_RULES.duplicate, before: "A1 A2 A3 A4 A5 C1 C2" });
   board.distances.search();
   assertEquals(board.deadEnd, null);

@@ -7,7 +7,7 @@ import { verdictOf } from "../../../src/learn/lab/model/verdict.ts";
 import { codesIn, runOf } from "../../../src/learn/lab/puzzles/board.ts";
 import { assertEquals } from "../../assert.ts";
 
-Deno.test("the verdict tells chosen from learned, and a round trip counts only once it is answered", () => {
+Deno.test("the verdict distinguishes chosen from learned, and counts a round trip only once it is answered", () => {
   const run = new Run({ ...DEFAULT_START, byHand: true });
   decide(run, "A", "tea");
   const from = run.last.index + 1;

@@ -29,13 +29,13 @@ function clustersChecker(): ClustersChecker {
   return new ClustersChecker(create(["A", "B", "C"]), create);
 }
 
-Deno.test("only a storage ID that was never a member may turn to another cluster", () => {
+Deno.test("the clusters checker lets only a storage ID that was never a member move to another cluster", () => {
   const checker = clustersChecker();
   assertEquals([OLD, NEW].map((seats) => checker.saved("A", stateOf("a2", seats))?.kind), [undefined, undefined]);
   assertEquals([OLD, NEW].map((seats) => checker.saved("C", stateOf("c1", seats))?.kind), [undefined, "chain"]);
 });
 
-Deno.test("a cluster is live once a quorum has it on its disks at the same time", () => {
+Deno.test("the clusters checker counts a cluster as live once a quorum has it on disk at the same time", () => {
   const checker = clustersChecker();
   checker.saved("A", stateOf("a1", OLD));
   checker.lost("A");
@@ -46,7 +46,7 @@ Deno.test("a cluster is live once a quorum has it on its disks at the same time"
   assertEquals(checker.liveId, stateOf("c1", NEW).snapshot.clusterId);
 });
 
-Deno.test("without waitForAll, a cluster needs a request that names one of its storage IDs", () => {
+Deno.test("the bootstrap checker needs a request that names one of a cluster's storage IDs, without waitForAll", () => {
   const violationAfter = (memory: string) => {
     const checker = new BootstrapChecker(new Map(), false);
     checker.requested({ operation: "create", requestId: "1", memory });

@@ -9,7 +9,7 @@ import { longTest } from "../../permissions.ts";
 const SITUATIONS = ["a cut batch", "a kept answer", "a local answer", "a parsed answer", "a whole batch"];
 
 for (const [mode, change] of Object.entries({ "without a master": {}, "with a master": { nodeClass: MasterNode } })) {
-  longTest(`batches and tokens break no rule in storms ${mode}, which reach their unusual paths`, () => {
+  longTest(`storms ${mode} reach the rare paths of batches and tokens, and find no violation`, () => {
     const seen = new Set<string>();
     const createChecker = (chain: TrueChain): Checker => ({
       ...NOTING.createChecker!(chain),

@@ -13,7 +13,7 @@ function shortStorm(seed: number, subject: Subject, observe?: Storm["observe"]):
 }
 
 for (const [name, subject] of Object.entries(KEYED_SUBJECTS)) {
-  longTest(`storms take a server's path, and find no violation: ${name}`, () => {
+  longTest(`storms exercise the same code paths as a server, and find no violation: ${name}`, () => {
     const missing = new Set(["change log", "streamed items", "wipe", "command", "lease", "repeated result"]);
     for (let seed = 0; seed < 2 || (missing.size > 0 && seed < MAX_SEEDS); seed++) {
       const checker = new ResultChecker();

@@ -112,7 +112,7 @@ Deno.test("a node is not expected to join if it reaches only a member that is in
   assert(joins && node!.instanceNumber > 0 && !node!.membership.voter.wasMember && isConnected(world, "D", "E"));
 });
 
-longTest("working off a storm's queued writes does not count as a livelock", () => {
+longTest("processing a storm's queued writes does not count as a livelock", () => {
   const steps = Array.from({ length: 900 }, (_, index): Step[] => {
     const requestId = `+${index}`;
     const update = { key: "x/1", value: requestId, session: [1, requestId, 1] } as const;

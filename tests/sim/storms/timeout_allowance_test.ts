@@ -43,7 +43,7 @@ Deno.test("the drill of a leader's crash blames no node for an estimate that a s
   }
 });
 
-Deno.test("the cap equals the longest timeout that round-trip samples cause in a correct node", () => {
+Deno.test("the simulator's cap equals the longest timeout that round-trip samples cause in a correct node", () => {
   const { hosts } = new Replay({ ...CALM, shortcuts: [] }, {}).world;
   const node = hosts.get("A")!.node!;
   const hello = hosts.get("B")!.node!.membership.heartbeats.helloTo("A");

@@ -38,7 +38,7 @@ Deno.test("each shipped node survives lost messages and a restart in a test clus
   }
 });
 
-Deno.test("a test cluster takes 100 proposals at a time", () => {
+Deno.test("a test cluster accepts 100 concurrent proposals", () => {
   const cluster = new TestCluster(FollowingNode);
   for (let count = 1; count <= 100; count++) cluster.propose("A", `value ${count}`);
   assertThrows(() => cluster.propose("A", "early"), RangeError, "100 proposals are still unanswered");
@@ -48,7 +48,7 @@ Deno.test("a test cluster takes 100 proposals at a time", () => {
   assertEquals(cluster.valueAt("C"), "late");
 });
 
-Deno.test("a test cluster takes a value twice, and any number of proposals for a crashed node", () => {
+Deno.test("a test cluster accepts the same value twice, and any number of proposals for a crashed node", () => {
   const cluster = new TestCluster(PlainNode);
   cluster.crash("C");
   for (let count = 0; count < 101; count++) {
