@@ -57,9 +57,14 @@ export function expand(content: unknown, large: LargeUpdates): { message: unknow
   const path = pathIn(content);
   const isReference = (value: unknown): value is ValueReference =>
     Array.isArray(value) && typeof value[0] === "string" && typeof value[1] === "number";
+  // An entry without IDs stays the same object, and so keeps its text.
+  const expandUpdates = (updates: unknown[]): unknown[] =>
+    updates.some((one) => typeof one === "string")
+      ? updates.flatMap((one) => typeof one === "string" ? find(one) ?? [] : [one])
+      : updates;
   const message = path.at(-1) === "changes"
     ? mapValues(content, (value) => isReference(value) ? valueOf(find(value[0]), value[1]) ?? null : value)
-    : mapList(content, path, (updates) => updates.flatMap((one) => typeof one === "string" ? find(one) ?? [] : [one]));
+    : mapList(content, path, expandUpdates);
   return { message, missing };
 }
 
