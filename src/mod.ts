@@ -262,5 +262,5 @@ export type {
   TransferReport,
   VersionReport,
 } from "./protocol/status_reports.ts";
-export type { Decision, PromiseRecord } from "./protocol/decision.ts";
+export type { Decision, PromiseRecord } from "./protocol/status_reports.ts";
 export type { Diagnostic, DiagnosticKind } from "./protocol/diagnostic.ts";

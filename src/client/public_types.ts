@@ -53,7 +53,7 @@ export type {
   TransferReport,
   VersionReport,
 } from "../protocol/requests.ts";
-export type { Decision, PromiseRecord } from "../protocol/decision.ts";
+export type { Decision, PromiseRecord } from "../protocol/status_reports.ts";
 export type { Member } from "../store/members.ts";
 export type { Diagnostic, DiagnosticKind } from "../protocol/diagnostic.ts";
 export type { ProposalId } from "../paxos/instance/proposal_id.ts";
@@ -63,4 +63,4 @@ export type { HttpAccess } from "../system/config/configuration.ts";
 export type { LocalNode } from "./api/local_node.ts";
 export type { OutcomeCode } from "./api/outcomes.ts";
 export type { TimerReport } from "../protocol/responses.ts";
-export type { Predecessor } from "../protocol/successor.ts";
+export type { Predecessor } from "../protocol/heartbeat.ts";

@@ -3,7 +3,7 @@ import type { Snapshot } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
 import type { LogState } from "./log/segment.ts";
 import type { PeerProgress } from "../protocol/messages.ts";
-import type { Predecessor } from "../protocol/successor.ts";
+import type { Predecessor } from "../protocol/heartbeat.ts";
 import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
 import { sameDurableState } from "../paxos/chain/effect_loop.ts";
 import type { DurableState } from "../paxos/chain/ports.ts";

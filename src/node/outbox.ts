@@ -6,7 +6,7 @@ import { BaseOutbox, type BaseTimer } from "../paxos/chain/outbox.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
 type ServiceTimer = "deadline" | "expiry" | "status" | "live review";
-type StrategyTimer = "lease" | "election" | "extension" | "forward" | "tell" | "group commit" | "thrifty";
+type StrategyTimer = "lease" | "election" | "extension" | "forward" | "announce" | "group commit" | "thrifty";
 type HostTimer = "room" | "flow control" | "leave";
 
 /**

@@ -1,5 +1,4 @@
 import type { ProposalId } from "../paxos/instance/proposal_id.ts";
-import type { Predecessor } from "./successor.ts";
 
 /** A heartbeat: the sender's configuration and progress. Receivers ignore unknown keys. */
 export interface Hello {
@@ -130,3 +129,14 @@ export interface PeerProgress {
 
 /** The `runtime` of a node whose heartbeat names none. */
 export const DENO = "deno";
+
+/** A replaced cluster, and its first instance that the recovery lacked. */
+export type Predecessor = readonly [clusterId: string, instanceNumber: number];
+
+/** A node of a recovered cluster, as it describes itself in a reply to another cluster. */
+export interface Successor {
+  readonly predecessors: readonly Predecessor[];
+  readonly address: string;
+  /** The number of members; 0 if it hears no majority of them. */
+  readonly members: number;
+}

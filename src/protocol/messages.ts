@@ -5,9 +5,8 @@ import type { Cursor, Digest, InstanceChanges, Page } from "../store/rows/change
 import type { Entry, Holder, Output, Update } from "../store/entry.ts";
 import type { BasePosition, Typed } from "../paxos/chain/messages.ts";
 import type { FlowMessage } from "./chunks.ts";
-import type { Hello } from "./heartbeat.ts";
+import type { Hello, Successor } from "./heartbeat.ts";
 import type { PollMessage } from "./positions.ts";
-import type { Successor } from "./successor.ts";
 
 export type * from "./heartbeat.ts";
 export type * from "./positions.ts";

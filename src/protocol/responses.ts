@@ -1,18 +1,18 @@
 import type { RefusalCode } from "../store/refusals.ts";
 import type { ProposalId } from "../paxos/instance/proposal_id.ts";
-import type { Decision } from "./decision.ts";
-import type { Predecessor } from "./successor.ts";
-import type { Member } from "../store/members.ts";
-import type { Diagnostic } from "./diagnostic.ts";
-import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../store/steps.ts";
 import type {
   CapacityReport,
+  Decision,
   PeerReport,
   SecretsReport,
   StoreUsage,
   TransferReport,
   VersionReport,
 } from "./status_reports.ts";
+import type { Predecessor } from "./heartbeat.ts";
+import type { Member } from "../store/members.ts";
+import type { Diagnostic } from "./diagnostic.ts";
+import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../store/steps.ts";
 
 /**
  * The `code` of a response, which tells apart refusals with the same `cause`.

@@ -2,8 +2,7 @@
 // origins, so a code without a row fails the type check of the tests. After a change, run
 // `deno task generate findings`.
 import type { Notice } from "../../src/client/diagnosis/findings.ts";
-import type { DiagnosticCode, FindingCode } from "../../src/protocol/diagnostic.ts";
-import type { TimeAheadCode } from "../../src/protocol/time_ahead.ts";
+import type { DiagnosticCode, FindingCode, TimeAheadCode } from "../../src/protocol/diagnostic.ts";
 import type { ServiceCode } from "../../src/server/http/findings.ts";
 
 /** A probe that answers 503, a command that exits with code 1, or an alert on the metric `paxos_findings`. */

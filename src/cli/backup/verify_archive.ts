@@ -5,7 +5,7 @@ import { describePoint, endOf, LIVE_MS, type PeriodSpan, PointFinder } from "../
 import { itemsAt } from "../../backup/archive/reader.ts";
 import { formatTime } from "../../backup/archive/times.ts";
 import type { ReadOptions } from "../../backup/item.ts";
-import { roughly } from "../../protocol/time_ahead.ts";
+import { roughly } from "../../protocol/diagnostic.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { EXIT } from "../shared/command.ts";
 

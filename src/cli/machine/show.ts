@@ -1,6 +1,6 @@
 import type { MachineContents } from "../../machine/run/key_counts.ts";
-import { roughly } from "../../protocol/time_ahead.ts";
-import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../protocol/backlogs.ts";
+import { roughly } from "../../protocol/diagnostic.ts";
+import { type Backlog, BACKLOG_STATES, type Backlogs } from "../../protocol/activity.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

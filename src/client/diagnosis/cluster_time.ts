@@ -1,5 +1,4 @@
-import type { FindingReport } from "../../protocol/diagnostic.ts";
-import { timeAheadNotice } from "../../protocol/time_ahead.ts";
+import { type FindingReport, timeAheadNotice } from "../../protocol/diagnostic.ts";
 import type { Answer } from "./reports.ts";
 
 /** Reports the largest lead, because each node extrapolates the cluster time by itself, and any may run a timer. */

@@ -15,7 +15,7 @@ import { dueKeys } from "../actions/worker_calls.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
 import { countWithPrefix, foldersIn } from "../run/key_counts.ts";
 import type { Keys, Program } from "../program.ts";
-import type { Backlog, Backlogs } from "../../protocol/backlogs.ts";
+import type { Backlog, Backlogs } from "../../protocol/activity.ts";
 
 /** How many actions are read at an end of a queue. */
 const SAMPLED_ACTIONS = 10;

@@ -1,13 +1,12 @@
 // Reports the timers that have failed or cannot run. Callers without rights on keys may read a status, so it has the
 // names of commands, but neither arguments nor errors.
 import type { Store } from "../../store/store.ts";
-import type { Activity } from "../../protocol/activity.ts";
+import { type Activity, type Backlog, type Backlogs, withoutNames } from "../../protocol/activity.ts";
 import { DROPPED_KEY, droppedIn, KEPT_PREFIX } from "./timer_rows.ts";
 import { FAILED_PREFIX } from "../../store/machine_keys.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
 import { timerOf } from "./timer_calls.ts";
-import { type Backlog, type Backlogs, withoutNames } from "../../protocol/backlogs.ts";
 import type { Bounds, Program } from "../program.ts";
 import { Workspace } from "../run/workspace.ts";
 import { backlogsOf } from "./backlogs.ts";

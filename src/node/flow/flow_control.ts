@@ -31,10 +31,9 @@ import type { Update } from "../../store/entry.ts";
 import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS, SMALL_BYTES } from "../../store/limits.ts";
 import { update as updateShape } from "../../protocol/wire/entry_shapes.ts";
 import { peerMessage } from "../../protocol/wire/peer_shapes.ts";
-import { abridge, expand } from "./abridgment.ts";
+import { abridge, classify, expand, reportsFlowControl } from "./abridgment.ts";
 import { LargeUpdates } from "./large_updates.ts";
 import { Link, type LinkHost, PACKET_BYTES } from "./link.ts";
-import { classify, reportsFlowControl } from "./messages.ts";
 import { Reassembly } from "./reassembly.ts";
 import { fromStreamText, type Swap, toStreamText } from "./stream_text.ts";
 
@@ -54,6 +53,9 @@ const STALL_TIMEOUT_MS = { proposal: 300, slice: 1500 };
  * sent.
  */
 const MAX_CONGESTION_MS = 800;
+
+/** The frequent messages that always fit in a packet. */
+const ALWAYS_SMALL = new Set<PeerMessage["type"]>(["accepted", "sync", "position_request", "position"]);
 
 const validUpdate = updateShape("keep");
 
@@ -86,6 +88,8 @@ export class FlowControl implements Links {
   /** The last streamed message. A broadcast passes the same object for every peer, and is encoded once. */
   #lastStream: Readonly<{ message: PeerMessage; content: unknown; bytes: number; text: string }> | null = null;
   #reviewedInInstance = -1;
+  /** Whether a chunk was sent since all links were last found idle. No link becomes active without one. */
+  #mayHaveActiveLinks = false;
   /** When the last chunk or probe was sent to any peer. */
   #activeAtMs = -Infinity;
   /**
@@ -153,6 +157,7 @@ export class FlowControl implements Links {
   // Sending.
 
   send(to: string, given: PeerMessage): void {
+    if (ALWAYS_SMALL.has(given.type)) return this.host.send(to, given);
     let message = given;
     if (given.type === "fetch") message = { ...given, has: this.#large.undecidedIds };
     else if (given.type === "hello" && reportsFlowControl(given)) message = { ...given, takesChunks: true };
@@ -249,6 +254,7 @@ export class FlowControl implements Links {
       sizeOf: (chunk) => this.host.sizeOf(this.#stamp(chunk)),
       send: (chunk) => {
         this.#activeAtMs = env.now();
+        this.#mayHaveActiveLinks = true;
         this.host.send(peer, this.#stamp(chunk));
       },
     });
@@ -312,8 +318,8 @@ export class FlowControl implements Links {
 
   /** Whether `review` must be called periodically. */
   get isActive(): boolean {
-    for (const link of this.#links.values()) if (link.isActive) return true;
-    return !this.#large.isEmpty || this.#outputsAtMs !== null;
+    this.#mayHaveActiveLinks &&= this.#links.values().some((link) => link.isActive);
+    return this.#mayHaveActiveLinks || !this.#large.isEmpty || this.#outputsAtMs !== null;
   }
 
   /** Handles timeouts and advances the large updates. Returns whether the answers of `Links` may have changed. */

@@ -39,7 +39,7 @@ export class FlowLoop extends EffectLoop {
       send: (to, message) => outside.send(to, message),
       drop: (reason) => outside.announce({ kind: "dropped", reason }),
     });
-    if (node !== undefined) node.links = flow;
+    node.links = flow;
     node.replication.proposals.mayPropose = (update, bytes) => flow.mayPropose(update, bytes);
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) => {
       const kind = WAITS_FOR.get(name);

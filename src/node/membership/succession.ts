@@ -1,6 +1,6 @@
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { ConflictMessage, Hello, HelloMessage, SyncMessage } from "../../protocol/messages.ts";
-import type { Predecessor, Successor } from "../../protocol/successor.ts";
+import type { Predecessor, Successor } from "../../protocol/heartbeat.ts";
 import { setBounded } from "../../common/bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "./heartbeats.ts";

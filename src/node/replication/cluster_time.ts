@@ -1,4 +1,4 @@
-import { AHEAD_RATE, timeAheadNotice } from "../../protocol/time_ahead.ts";
+import { AHEAD_RATE, timeAheadNotice } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
 import type { Context } from "../context.ts";

@@ -1,6 +1,6 @@
 import { type ProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Chosen, PaxosInstance } from "../../paxos/instance/instance.ts";
-import type { Decision, PromiseRecord } from "../../protocol/decision.ts";
+import type { Decision, PromiseRecord } from "../../protocol/status_reports.ts";
 import { describeEntry, type Entry } from "../../store/entry.ts";
 import { describeApplied } from "../../store/entry_text.ts";
 import type { UpdateResult } from "../../store/sessions.ts";

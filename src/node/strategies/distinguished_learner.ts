@@ -6,7 +6,7 @@ import type { TimerName } from "../outbox.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
-export const ANNOUNCE = "tell";
+export const ANNOUNCE = "announce";
 
 /** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */
 const ANNOUNCE_MS = 10;

@@ -11,7 +11,7 @@
 // Transitions:
 //
 // - Proposing to following: a peer's prepare or accept has the highest ID so far, or is for a later instance, or a
-//   peer with another file prepares. That sets `#leader`, but `forwardsTo` decides each time whether to forward.
+//   peer with other code prepares. That sets `#leader`, but `forwardsTo` decides each time whether to forward.
 // - Following to waiting: the node forwards something, or would otherwise start phase 1.
 // - Waiting to following: one of its updates is chosen, an instance is decided while it has nothing pending, or the
 //   timer expires while no decision is needed.
@@ -27,6 +27,7 @@
 // - Forwarding leaves an update in its sender's queue, so a lost message or a dead leader only delays it.
 // - An update is forwarded only by a node that got it from a client, and relayed at most once, so it cannot circle.
 // - `#forwardedAt` and `#changeForwardedAt` refer to the current `#leader`. A new one is sent everything again.
+import { setBounded } from "../../common/bounded_map.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
@@ -115,20 +116,21 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
     #hasTimedOut = false;
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
-    /** Whether a peer's client waits for the latest decision. */
-    #wasAwaited = false;
+    /** Who waits for the latest decision: the clients of the peers that forward, or perhaps watchers on any peer. */
+    #awaitedBy: "nobody" | "forwarders" | "all" = "nobody";
     /** The peers that have forwarded updates since this node's last accept. */
     #forwarders = new Set<string>();
     /** The peers that this accept names as learners. */
     #learners: readonly string[] = [];
-    /** When the senders of all forwarded updates will have stopped waiting. */
-    #forwardedUntilMs = -Infinity;
+    /** For each peer that has forwarded updates, when it will have stopped waiting. */
+    readonly #waitsUntilMs = new Map<string, number>();
     readonly #relay = new RelayRequests(this);
 
     isUnderLoad(): boolean {
-      const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
-        LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * this.membership.heartbeats.roundTrips.quorumMs + this.#largeEntryMs);
-      return this.env.now() - this.#chosenAtMs[0]! < windowMs;
+      const beyondMs = this.env.now() - this.#chosenAtMs[0]! - (this.settings.loadWindowMs ?? LOAD_WINDOW_MS);
+      if (beyondMs < 0) return true;
+      const { quorumMs } = this.membership.heartbeats.roundTrips;
+      return beyondMs < LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * quorumMs + this.#largeEntryMs);
     }
 
     /**
@@ -202,13 +204,28 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
 
     override offer(): void {
       const leader = this.forwardsTo();
-      if (leader !== null) this.#forward(leader);
       const { proposer } = this.paxos;
-      if (proposer instanceof StableProposer && proposer.continued && !this.#maySkipPrepare) proposer.overtaken = true;
-      super.offer();
-      // If no accept has left to carry the decision, announce it now.
-      if (this.#wasAwaited) this.announceDecision();
-      this.#wasAwaited = false;
+      const isSettled = leader !== null && this.#forward(leader);
+      // A proposal that is under way must get the latest entry, even if that is none.
+      if (!isSettled || proposer.proposalId !== null) {
+        if (proposer instanceof StableProposer && proposer.continued && !this.#maySkipPrepare) {
+          proposer.overtaken = true;
+        }
+        super.offer();
+      }
+      if (this.#awaitedBy === "all") this.announceDecision();
+      else if (this.#awaitedBy === "forwarders") this.#announceToForwarders();
+      this.#awaitedBy = "nobody";
+    }
+
+    /** The other peers can wait for the next accept, and a message now would end the burst of one that may lag. */
+    #announceToForwarders(): void {
+      const { decidedId, env, instanceNumber, out } = this;
+      if (decidedId === null || this.paxos.proposer.accept !== null) return;
+      const message = { type: "sync", instanceNumber, decidedId } as const;
+      for (const [peer, untilMs] of this.#waitsUntilMs) {
+        if (env.now() <= untilMs) out.send(peer, message, !out.hasVoted);
+      }
     }
 
     override drive(): void {
@@ -228,11 +245,13 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       return this.isUnderLoad() ? changeIn(this, entry) : null;
     }
 
-    #forward(leader: string): void {
+    /** Forwards what is due. Returns whether that leaves this node nothing to propose or to wait for. */
+    #forward(leader: string): boolean {
       const { instanceNumber, replication: { proposals } } = this;
       proposals.dropForwarded();
-      const isDue = (sentAt: number | null = null) => sentAt === null || instanceNumber - sentAt >= RESEND_INSTANCES;
       const entry = this.nextEntry();
+      if (entry === null && this.#changeForwardedAt === null) return true;
+      const isDue = (sentAt: number | null = null) => sentAt === null || instanceNumber - sentAt >= RESEND_INSTANCES;
       const updates = entry?.updates?.filter((update) => isDue(this.#forwardedAt.get(update))) ?? [];
       const waiting = this.#changeToForward(entry);
       const change = isDue(this.#changeForwardedAt) ? waiting : null;
@@ -240,13 +259,14 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
         this.#changeForwardedAt = null;
         this.#stopWaiting();
       }
-      if (updates.length === 0 && change === null) return;
+      if (updates.length === 0 && change === null) return false;
       for (const update of updates) this.#forwardedAt.set(update, instanceNumber);
       if (change !== null) this.#changeForwardedAt = instanceNumber;
       // The message reveals no vote, and no peer records its instance as this node's progress.
       const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
       this.out.send(leader, { type: "forward", instanceNumber, updates, ...change }, needsNoSave);
       this.#wait();
+      return waiting !== null || (entry?.members ?? entry?.skipTo) === undefined;
     }
 
     #wait(): void {
@@ -284,7 +304,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       const isHighest = compareProposalIds(message.proposalId, acceptor.promisedId) >= 0;
       // A peer that is ahead is succeeding whatever its ID, and this node's prepares would always come too late.
       const isAhead = message.instanceNumber > this.instanceNumber;
-      // A peer with another file may have work that only it can do. Under load, its prepares can all come too late.
+      // A peer with other code may have work that only it can do. Under load, its prepares can all come too late.
       const mayNeedLead = message.type === "prepare" && this.#leader === null &&
         this.execution.runtime.routing.differsFrom(from);
       if (isAhead || mayNeedLead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
@@ -313,7 +333,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
         return;
       }
       const untilMs = this.env.now() + this.settings.takeoverMs;
-      this.#forwardedUntilMs = this.env.now() + FORWARD_RESENDS * this.resendMs;
+      setBounded(this.#waitsUntilMs, from, this.env.now() + FORWARD_RESENDS * this.resendMs);
       if (this.voters.includes(from)) this.#forwarders.add(from);
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
@@ -336,7 +356,8 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       if (entry.updates !== undefined) this.#countEntry();
       super.learn(entry);
       // Without load, no next accept will carry the decision to the watchers.
-      this.#wasAwaited ||= proposals.forwarded < forwarded || (promisedEarlier && !this.isUnderLoad());
+      if (promisedEarlier && !this.isUnderLoad()) this.#awaitedBy = "all";
+      else if (proposals.forwarded < forwarded && this.#awaitedBy === "nobody") this.#awaitedBy = "forwarders";
       if (proposals.size < size || size === 0) this.#hasTimedOut = false;
       this.#relay.advanced(size);
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
@@ -360,7 +381,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
     override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
-        if (this.env.now() > this.#forwardedUntilMs) this.replication.proposals.dropForwarded();
+        if (this.env.now() > Math.max(...this.#waitsUntilMs.values())) this.replication.proposals.dropForwarded();
         this.#usualWaitMs = 0;
       }
       if (name !== "forward") return;

@@ -2,7 +2,7 @@
 // responses, so that a later release can add some.
 import { MAX_PARTS } from "../../store/rows/listing.ts";
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
-import type { Decision } from "../decision.ts";
+import type { Decision } from "../status_reports.ts";
 import type { Diagnostic } from "../diagnostic.ts";
 import type {
   BatchAnswer,

@@ -2,7 +2,7 @@
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { Hello, LeaseView, PeerMessage, Progress } from "../messages.ts";
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { Predecessor } from "../successor.ts";
+import type { Predecessor } from "../heartbeat.ts";
 import type { Member } from "../../store/members.ts";
 import type { Snapshot } from "../../store/snapshot.ts";
 import { MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";

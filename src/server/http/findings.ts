@@ -1,7 +1,12 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
-import { type Diagnostic, type DiagnosticCode, type FindingReport, withoutItems } from "../../protocol/diagnostic.ts";
+import {
+  type Diagnostic,
+  type DiagnosticCode,
+  type FindingReport,
+  timeAheadNotice,
+  withoutItems,
+} from "../../protocol/diagnostic.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
-import { timeAheadNotice } from "../../protocol/time_ahead.ts";
 import { statusFindings } from "./node_view.ts";
 
 export interface NodeFinding extends FindingReport {

@@ -1,5 +1,5 @@
 // Renders a node's metrics in the Prometheus text format or as OpenMetrics 1.0.
-import { BACKLOG_STATES, type Backlogs } from "../../protocol/backlogs.ts";
+import { BACKLOG_STATES, type Backlogs } from "../../protocol/activity.ts";
 import type { CapacityReport, StatusResult } from "../../protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
 import { isStall } from "../../protocol/diagnostic.ts";

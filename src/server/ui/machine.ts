@@ -6,7 +6,7 @@ import {
   BACKLOG_STATES,
   type Backlogs,
   OTHER_ACTIONS,
-} from "../../protocol/backlogs.ts";
+} from "../../protocol/activity.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { count, duration, link, note, state, table, visible } from "./panel.ts";
 

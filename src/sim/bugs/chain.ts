@@ -1,7 +1,7 @@
 // Planted bugs in proposing and in advancing to the next instance.
 import type { Entry } from "../../store/entry.ts";
 import { MISSING, type Summary } from "../../store/snapshot.ts";
-import type { Decision } from "../../protocol/decision.ts";
+import type { Decision } from "../../protocol/status_reports.ts";
 import { Decisions } from "../../node/replication/decisions.ts";
 import type { PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import { PendingUpdates } from "../../node/replication/pending_updates.ts";

@@ -1,5 +1,5 @@
 // Explains from a trace why an instance was decided as it was.
-import type { Decision } from "../../protocol/decision.ts";
+import type { Decision } from "../../protocol/status_reports.ts";
 import { describeEntry, type Entry } from "../../store/entry.ts";
 import { describeApplied } from "../../store/entry_text.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";

@@ -3,7 +3,7 @@ import { instanceAfterRecovery, MAX_SKIP_TO } from "../../protocol/instance_numb
 import { randomId } from "../../node/membership/storage_id.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { type LogState, type Segment, segmentName } from "../../node/log/segment.ts";
-import type { Predecessor } from "../../protocol/successor.ts";
+import type { Predecessor } from "../../protocol/heartbeat.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 import type { Page } from "../../store/rows/changes.ts";
 import { ConfigurationError } from "../platform/errors.ts";

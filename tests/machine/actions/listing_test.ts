@@ -1,6 +1,6 @@
 // Listing and counting actions by their queues.
 import { Random } from "../../../src/machine/define/random.ts";
-import { BACKLOG_STATES, type Backlogs } from "../../../src/protocol/backlogs.ts";
+import { BACKLOG_STATES, type Backlogs } from "../../../src/protocol/activity.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, type Listed, type PostCalls, standalone } from "./post.ts";

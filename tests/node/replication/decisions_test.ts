@@ -1,6 +1,6 @@
 // The decision records behind `paxos explain`.
 import { explanationLines, forcingPromise } from "../../../src/cli/explain/explanation.ts";
-import type { Decision } from "../../../src/protocol/decision.ts";
+import type { Decision } from "../../../src/protocol/status_reports.ts";
 import { MAX_DECISIONS } from "../../../src/node/replication/decisions.ts";
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";

@@ -1,6 +1,6 @@
 import { compareProposalIds, formatProposalId } from "../../../src/paxos/instance/proposal_id.ts";
 import { forcingPromise } from "../../../src/cli/explain/explanation.ts";
-import type { Decision } from "../../../src/protocol/decision.ts";
+import type { Decision } from "../../../src/protocol/status_reports.ts";
 import type { Entry } from "../../../src/store/entry.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { explainTrace } from "../../../src/sim/report/explain.ts";

@@ -36,7 +36,7 @@ export function LeadershipTransfer<B extends Constructor<ReplicatedValue & Leasi
     #successor: (Holder & { readonly ticket: number }) | null = null;
     /** When this node last asked the better masters for a ticket. */
     #yielded = { atMs: -Infinity, instanceNumber: 0 };
-    /** Until then, this node is shutting down, and a successor with another file must not hand the lease back. */
+    /** Until then, this node is shutting down, and a successor with other code must not hand the lease back. */
     #leavesUntilMs = -Infinity;
 
     override timerFired(name: TimerName): void {

@@ -4,7 +4,7 @@ import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
 import type { ChainMessage } from "../../../protocol/messages.ts";
 import type { Entry } from "../../../store/entry.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
-import { LoadDetector } from "./load_detector.ts";
+import { SLOW_LINK_MS } from "../../membership/round_trips.ts";
 
 /** How long a follower wants every accept at once after it has had a client. */
 const AFTER_CLIENT_MS = 1000;
@@ -30,7 +30,7 @@ export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): 
     override step(input: Input): void {
       if (input.kind === "request" && input.request.operation !== "status") this.#keepUpFor(AFTER_CLIENT_MS);
       super.step(input);
-      this.#answerEarlyPrepare();
+      if (this.#earlyPrepare !== null) this.#answerEarlyPrepare(...this.#earlyPrepare);
     }
 
     #keepUpFor(ms: number): void {
@@ -50,13 +50,10 @@ export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): 
     }
 
     /** A spare follower is behind when the leader dies. The successor should not have to repeat its prepare. */
-    #answerEarlyPrepare(): void {
-      const early = this.#earlyPrepare;
-      if (early === null || early[1].instanceNumber > this.instanceNumber) return;
+    #answerEarlyPrepare(from: string, message: ChainMessage): void {
+      if (message.instanceNumber > this.instanceNumber) return;
       this.#earlyPrepare = null;
-      if (early[1].instanceNumber === this.instanceNumber) {
-        super.step({ kind: "message", from: early[0], message: early[1] });
-      }
+      if (message.instanceNumber === this.instanceNumber) super.step({ kind: "message", from, message });
     }
 
     override addressed(message: PaxosMessage<Entry>): ChainMessage {
@@ -84,4 +81,27 @@ export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): 
       );
     }
   };
+}
+
+/** Load begins with this many rounds, each within the shortest retransmission timeout of the last. */
+const LOAD_ROUNDS = 16;
+
+/** Detects a stream of accepts or polls that disks and processors limit, and not the network. */
+export class LoadDetector {
+  #rounds = 0;
+  #untilMs = -Infinity;
+
+  constructor(private readonly node: Pick<ReplicatedValue, "env" | "membership" | "settings" | "state">) {}
+
+  countRound(): void {
+    const nowMs = this.node.env.now();
+    this.#rounds = nowMs < this.#untilMs ? this.#rounds + 1 : 1;
+    this.#untilMs = nowMs + this.node.settings.retransmitMinMs;
+  }
+
+  get isUnderLoad(): boolean {
+    const { node } = this;
+    return this.#rounds >= LOAD_ROUNDS && node.env.now() < this.#untilMs &&
+      node.membership.heartbeats.roundTrips.quorumMs < SLOW_LINK_MS;
+  }
 }

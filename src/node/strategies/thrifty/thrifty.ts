@@ -25,8 +25,7 @@ import type { TimerName } from "../../outbox.ts";
 import type { Effect, Input } from "../../ports.ts";
 import type { PeerMessage } from "../../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
-import { LoadDetector } from "./load_detector.ts";
-import { SpareFollower } from "./spare_follower.ts";
+import { LoadDetector, SpareFollower } from "./spare_follower.ts";
 
 const TIMER = "thrifty";
 
@@ -54,6 +53,7 @@ const MAX_BYTES = 64_000;
 /** The accepts and polls that one peer has not been sent yet, oldest first. */
 class HeldRequests {
   sends: Send[] = [];
+  hasPolls = false;
   /** Whether the peer's latest message, apart from answers to polls, was a vote that allows accepts to be held. */
   mayLag = false;
   #bytes = 0;
@@ -64,11 +64,13 @@ class HeldRequests {
     if (this.sends.length >= MAX_COUNT || this.#bytes + bytes > MAX_BYTES || this.#releasedAtMs < sinceMs) return false;
     this.sends.push(send);
     this.#bytes += bytes;
+    this.hasPolls ||= send.message.type !== "accept";
     return true;
   }
 
   releaseInto(effects: Effect[], nowMs: number): void {
     if (this.sends.length > 0) effects.push(...this.sends.splice(0));
+    this.hasPolls = false;
     this.#bytes = 0;
     this.#releasedAtMs = nowMs;
   }
@@ -124,7 +126,7 @@ export function Thrifty<B extends Constructor<ReplicatedValue>>(Base: B): B {
       if (!isUnderLoad && this.#held.size === 0) return effects;
       const nowMs = this.env.now();
       for (const held of this.#held.values()) {
-        if (held.sends.length === 0) continue;
+        if (!held.hasPolls) continue;
         held.sends = held.sends.filter(({ message }) => message.type === "accept" || this.#isAwaited(message));
       }
       const passed = this.#withoutHeld(effects, nowMs);
@@ -184,9 +186,11 @@ export function Thrifty<B extends Constructor<ReplicatedValue>>(Base: B): B {
 
     #updateTimer(effects: Effect[]): void {
       let timed: Send | "idle" | null = null;
-      for (const { sends } of this.#held.values()) {
+      for (const { sends, hasPolls } of this.#held.values()) {
         if (sends.length === 0 || (timed !== null && timed !== "idle")) continue;
-        timed = sends.find(({ message }) => this.#isAwaited(message)) ?? "idle";
+        // Of the accepts, only the last can be for the current instance.
+        const oldest = hasPolls ? sends.find(({ message }) => this.#isAwaited(message)) : sends.at(-1);
+        timed = oldest !== undefined && this.#isAwaited(oldest.message) ? oldest : "idle";
       }
       if (timed === this.#timed) return;
       this.#timed = timed;
