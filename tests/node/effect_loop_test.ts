@@ -22,6 +22,10 @@ class Scripted implements Steppable {
       if (verb === "save") this.instanceNumber++;
       if (verb === "send") this.effects.push({ kind: "send", to: "B", message });
       if (verb === "hurry") this.effects.push({ kind: "send", to: "C", message, beforeSave: true });
+      if (verb === "forward") {
+        const message = { type: "forward", instanceNumber: 0, updates: [] } as const;
+        this.effects.push({ kind: "send", to: "D", message, ...(name === "early" && { beforeSave: true }) });
+      }
       if (verb === "set") this.effects.push({ kind: "set_timer", name, delayMs: 5 });
       if (verb === "cancel") this.effects.push({ kind: "cancel_timer", name });
       if (verb === "tell") this.effects.push({ kind: "trouble", text: "scripted" });
@@ -81,6 +85,16 @@ Deno.test("a state change is not saved until a message reveals it", () => {
   saved();
   push("send");
   assertEquals(log, ["send B", "send B"], "and not saved again");
+});
+
+Deno.test("a forward causes no save if it is marked beforeSave, and otherwise waits for one", () => {
+  const { log, push, saved } = scripted();
+  push("save, forward early, set t");
+  assertEquals(log.splice(0), ["send D", "set t"]);
+  push("forward late");
+  assertEquals(log.splice(0), ["save 1"]);
+  saved();
+  assertEquals(log, ["send D"]);
 });
 
 Deno.test("an effect marked beforeSave is performed once, before the save", () => {

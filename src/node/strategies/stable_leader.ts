@@ -224,7 +224,8 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       if (decidedId === null || this.paxos.proposer.accept !== null) return;
       const message = { type: "sync", instanceNumber, decidedId } as const;
       for (const [peer, untilMs] of this.#waitsUntilMs) {
-        if (env.now() <= untilMs) out.send(peer, message, !out.hasVoted);
+        // A learner has counted the votes itself.
+        if (env.now() <= untilMs && !this.#learners.includes(peer)) out.send(peer, message, !out.hasVoted);
       }
     }
 

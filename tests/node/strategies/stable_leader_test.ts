@@ -21,7 +21,7 @@ function loaded(options: ClusterOptions = {}): { cluster: VirtualCluster; sent: 
   for (let count = 0; count < 8; count++) write(cluster, "A");
   const sent: string[] = [];
   cluster.isLost = (from, _to, message) => {
-    if (!(message.type === "hello")) sent.push(`${from} ${message.type === "forward" ? "forward" : message.type}`);
+    if (message.type !== "hello") sent.push(`${from} ${message.type}`);
     return false;
   };
   return { cluster, sent };
@@ -58,6 +58,22 @@ Deno.test("under load a node forwards its update, and learns the decision from t
   const { cluster, sent } = loaded();
   assertEquals(write(cluster, "B"), 2);
   assertEquals(sent, ["B forward", "A accept", "A accept", "A accepted", "B accepted", "C accepted"]);
+});
+
+Deno.test("a busy leader announces a decision early only to a peer that has forwarded and counts no votes", () => {
+  for (const followersCountVotes of [false, true]) {
+    const { cluster } = loaded({ settings: { followersCountVotes } });
+    const announcedTo: string[] = [];
+    cluster.isLost = (_from, to, message) => {
+      if (message.type === "sync" && message.decidedId) announcedTo.push(to);
+      return false;
+    };
+    assertEquals(write(cluster, "B"), followersCountVotes ? 2 : 4);
+    cluster.run(2);
+    assertEquals(announcedTo.splice(0), followersCountVotes ? [] : ["B"]);
+    cluster.run(20);
+    assertEquals(announcedTo, ["B", "C"]);
+  }
 });
 
 longTest("clients on all nodes make progress without a duel, even on slow disks and networks", () => {

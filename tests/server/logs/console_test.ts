@@ -136,7 +136,7 @@ Deno.test("the checks of idle live queries print nothing", () => {
 Deno.test("a verbose console shows the bootstrap", () => {
   const text = ["A", "B", "C"].flatMap(loggedCluster(PlainNode, { verbose: true }).take).join("\n");
   assertMatch(text, /^-> . join /m);
-  assertMatch(text, /^-> . sync .*"bootstrap":.*"clusterId"/m);
+  assertMatch(text, /^-> . hello .*"bootstrap":.*"clusterId"/m);
 });
 
 Deno.test("the console of an idle cluster shows no heartbeat, renewal or ping", () => {

@@ -169,7 +169,7 @@ Deno.test("repeated confirmations of an earlier poll extend nothing (L13)", () =
 Deno.test("a write does not wait for an open poll", () => {
   const { cluster, master } = idleCluster();
   let isOpen = false;
-  cluster.isLost = (_from, _to, message) => "extension" in message && (isOpen = true);
+  cluster.isLost = (_from, _to, message) => message.type === "extension_request" && (isOpen = true);
   assert(cluster.runUntil(() => isOpen));
   const answers = cluster.propose(master, "x");
   cluster.run(2);
