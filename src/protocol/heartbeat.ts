@@ -24,6 +24,7 @@ export interface Hello {
    * names of the collections, and `collections` has a hash of each if the receiver has other ones.
    * `misfits` counts the items that fail each schema or unique index, by a hash of its name, and is
    * incomplete while the node `isChecking`. A build `isOnTrial` until it is known to fit the data.
+   * Builds with the same `schemas` trust each other to check what they write.
    */
   readonly build?: Readonly<
     {
@@ -36,6 +37,7 @@ export interface Hello {
       collectionsHash?: number;
       collections?: readonly number[];
       misfits?: readonly (readonly [name: number, count: number])[];
+      schemas?: number;
       isChecking?: boolean;
       isOnTrial?: boolean;
     }

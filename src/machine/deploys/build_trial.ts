@@ -1,6 +1,7 @@
 // Keeps a new file out of service until it is known to fit the stored data as well as the file that it replaces (C19 in
 // safety.md). The comparison is with a peer, so that an old misfit blocks no hotfix. A build that has passed is never
 // tried again, so that the items of a newer release can neither make it unready nor block a rollback to it.
+import { misfitsOf } from "../indexes/schema_checks.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { DerivedIndex } from "../indexes/derived_index.ts";
@@ -153,9 +154,8 @@ export class BuildTrial {
   }
 }
 
-/** A peer without such a schema or index has no misfits. */
 function exceeds({ name, count }: Misfits, peer: PeerBuild): boolean {
-  return count > (peer?.misfits?.find(([hash]) => hash === fnv1a(name))?.[1] ?? 0);
+  return count > misfitsOf(peer, name);
 }
 
 // Reports how a node's file fits the stored items. The keys of items are in parentheses, which `withoutItems` removes.

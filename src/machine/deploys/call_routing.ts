@@ -43,6 +43,8 @@ function describeFile({ code, model }: Program): File {
 
 /** @internal */
 export class CallRouting implements Routing {
+  /** Whether `differsFrom` holds for any peer, as of the last heartbeat or review. */
+  isMixed = false;
   readonly unbound: UnboundCalls;
   readonly #file: File;
   readonly #unanswered = new Map<string, number>();
@@ -64,9 +66,20 @@ export class CallRouting implements Routing {
 
   heard(peer: string): void {
     this.#unanswered.delete(peer);
+    this.review();
   }
 
+  /** Call this after each review of the rollout. */
+  review(): void {
+    this.isMixed = this.node.peers.some((peer) => this.#differsFrom(peer));
+  }
+
+  /** Returns whether the peer may be able to run other calls than this node. */
   differsFrom(peer: string): boolean {
+    return this.isMixed && this.#differsFrom(peer);
+  }
+
+  #differsFrom(peer: string): boolean {
     const hello = this.node.membership.heartbeats.of(peer);
     if (hello === null) return false;
     // A mistake can be in an index function, which `shape` does not cover.
@@ -74,10 +87,6 @@ export class CallRouting implements Routing {
     return hello.file?.shape !== this.#file.shape || hasMistake || hello.build?.wantsLease === true ||
       this.#compareIndexes(peer) !== 0 ||
       (hello.build?.id !== this.node.state.runner.program.buildId && this.rollout.builds.hasStepsAhead);
-  }
-
-  get isMixed(): boolean {
-    return this.node.peers.some((peer) => this.differsFrom(peer));
   }
 
   /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */

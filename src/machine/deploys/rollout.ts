@@ -1,11 +1,12 @@
+import { SchemaChecks } from "../indexes/schema_checks.ts";
+import { type DataVersion, dueWork } from "./data_version.ts";
+import { BuildsOfVersion, handOverUpdate, MemberBuilds, SET_BUILD_ID } from "./member_builds.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import type { Update } from "../../store/entry.ts";
 import { isMaintenance, isMigration, type MaintenanceUpdate, migrationUpdate } from "../run/maintenance_updates.ts";
-import { dueWork } from "./data_version.ts";
 import type { Blocker } from "./layout.ts";
 import type { DataModel } from "../program.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
-import { BuildsOfVersion, MemberBuilds, SET_BUILD_ID } from "./member_builds.ts";
 import { isSameBuild } from "./build_id.ts";
 import { callOf } from "../run/call.ts";
 import { builtInOf } from "../run/built_ins.ts";
@@ -46,6 +47,9 @@ export class Rollout {
   readonly builds: MemberBuilds;
   readonly failures: MigrationFailures;
   readonly trial: BuildTrial;
+  readonly #checks: SchemaChecks;
+  /** The data for which the last review has found nothing to do. */
+  #settledData: DataVersion | null = null;
   #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
   constructor(protected readonly node: MachineNode) {
@@ -53,6 +57,15 @@ export class Rollout {
     this.builds = new MemberBuilds(node);
     this.failures = new MigrationFailures(node);
     this.trial = new BuildTrial(node, this.builds);
+    this.#checks = new SchemaChecks(node);
+  }
+
+  /**
+   * Whether this node runs all calls, and has no part in any deploy. An entry can end that only by changing the data's
+   * version or layout, so other entries need no review.
+   */
+  get isSettled(): boolean {
+    return this.#settledData === this.node.state.dataVersion;
   }
 
   get #model(): DataModel {
@@ -61,11 +74,13 @@ export class Rollout {
 
   /** Why this node's file cannot run the machine's calls now; `null` if it can. */
   get blocker(): Blocker | null {
+    if (this.isSettled) return null;
     return this.safeguard ?? this.node.state.dataVersion.blocker;
   }
 
   /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
   get safeguard(): Blocker | null {
+    if (this.isSettled) return null;
     const { state } = this.node;
     if (this.builds.lacksBuildId) {
       const { blocker, isRestoring } = state.dataVersion;
@@ -89,6 +104,7 @@ export class Rollout {
         ...(id && { id }),
         lastConversion: this.builds.lastConversion,
         ...tellCollections(this.node, known),
+        ...(this.#checks.hash !== undefined && { schemas: this.#checks.hash }),
         ...this.trial.tell(),
         ...this.#status,
       },
@@ -101,11 +117,21 @@ export class Rollout {
     return { hasMistake: blocker?.kind === "mistake", indexState, wantsLease };
   }
 
+  /** Call this after each heartbeat. Returns whether it may be the last one that a step of a deploy was waiting for. */
+  heard(): boolean {
+    this.#checks.review(this.isSettled);
+    return !this.isSettled && (this.work === "switch" || this.trial.isPending || handOverUpdate(this.node) !== null);
+  }
+
   /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
-  announce(): boolean {
+  review(): boolean {
+    const { hasVote, state: { dataVersion: data } } = this.node;
     this.builds.review();
     this.indexes.review();
     this.trial.review();
+    const serves = hasVote && !this.trial.isPending && data.blocker === null && this.indexes.indexState === "ready";
+    this.#settledData = serves && !data.isRestoring && dueWork(data) === null ? data : null;
+    this.#checks.review(this.isSettled);
     const known = this.#announced;
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
     const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
@@ -147,7 +173,7 @@ export class Rollout {
    */
   get work(): "switch" | "page" | null {
     const { state, state: { clusterId, members } } = this.node;
-    if (clusterId === undefined) return null;
+    if (this.isSettled || clusterId === undefined) return null;
     const work = dueWork(state.dataVersion);
     if (work === null || this.safeguard !== null) return null;
     if (work === "page") return work;

@@ -1,7 +1,8 @@
 // One index on one node, or the check of a schema, which is an index without entries. C14 in safety.md rests on these
 // invariants:
 //
-// - An item that is neither marked nor beyond the build's cursor has the entry that the function gives for it.
+// - An item that is neither marked nor beyond the cursor has the entry that the function gives for it. A check may
+//   skip an item that its proposer has checked.
 // - Applying an entry only marks items, so it runs none of the machine's code.
 // - Only `commit` changes the entries, and it never runs under the time limit.
 import { describeThrown } from "../run/machine_errors.ts";
@@ -39,7 +40,7 @@ export function describeIndexFailure(name: string, { key, error }: IndexFailure)
 export class DerivedIndex {
   /** An estimate of its memory. */
   bytes = 0;
-  /** Why the index's entries were discarded. This stays set until another build has finished. */
+  /** Why the index's entries were discarded. This stays set until it has been filled again. */
   halt: IndexFailure | null = null;
   /** Whether the item on which it has halted was written since. */
   mayBeRepaired = false;
@@ -51,6 +52,8 @@ export class DerivedIndex {
   isComputing = false;
   /** Set if the marked items have exceeded a time limit. Scans then leave them to the slices. */
   isLagging = false;
+  /** Whether a check has left an item to its proposer since it last began. */
+  hasSkippedItems = false;
   /** Set if the index is unique. */
   duplicates: Duplicates | undefined;
   #entries = new IndexLayer();
@@ -58,7 +61,7 @@ export class DerivedIndex {
   readonly #errors = new Map<string, string>();
   /** The failed item that is being tried again. */
   #probed: string | undefined;
-  /** The lowest key that the build has yet to visit; `null` once it has finished. */
+  /** The lowest key that is yet to be visited; `null` once the index is filled. */
   #cursor: string | null = null;
   #isPaused = false;
   /** The entries of marked items that scans have computed since the last commit. */
@@ -72,12 +75,16 @@ export class DerivedIndex {
 
   constructor(readonly definition: IndexFunction, private readonly rows: Table<Row>, readonly isCheck = false) {
     this.#watchDuplicates();
-    this.build();
+    this.rebuild();
   }
 
   get isBuilding(): boolean {
     if (this.isCheck && (this.awaitsMigration || this.#errors.size >= MAX_MISFITS)) return false;
     return this.#cursor !== null && !this.#isPaused;
+  }
+
+  get hasWork(): boolean {
+    return this.#marked.size > 0 || this.isBuilding;
   }
 
   get findsMisfits(): boolean {
@@ -101,17 +108,17 @@ export class DerivedIndex {
     return this.#errors.size;
   }
 
-  /** Begins to fill a new or stopped index. */
-  build(): void {
-    this.#isPaused = false;
+  /** Begins to visit all items. */
+  rebuild(): void {
+    this.#isPaused = this.hasSkippedItems = false;
     this.#cursor = this.definition.prefix;
     this.#endBuildIfDone();
   }
 
-  /** Discards the entries, and does nothing until the next `build`. */
+  /** Discards the entries, and does nothing until the next `rebuild`. */
   stop(reason: IndexFailure): void {
     this.halt = reason;
-    this.mayBeRepaired = this.isLagging = false;
+    this.mayBeRepaired = this.isLagging = this.hasSkippedItems = false;
     this.bytes = 0;
     this.#isPaused = true;
     this.#cursor = this.definition.prefix;
@@ -122,9 +129,11 @@ export class DerivedIndex {
     this.#errors.clear();
   }
 
-  mark(key: string): void {
+  /** `isChecked` is set if the writer has checked the item against the same schemas. */
+  mark(key: string, isChecked = false): void {
     if (key === this.halt?.key) this.mayBeRepaired = true;
     if (this.#cursor !== null && !isBefore(key, this.#cursor)) return;
+    if (isChecked && this.isCheck && !this.#errors.has(key)) return void (this.hasSkippedItems = true);
     this.#marked.add(key);
     this.#recent?.mark(key);
     // The item's error is about its old shape. Clear it now, because the migration may end before the next slice.

@@ -1,10 +1,10 @@
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import type { Contents } from "../../store/rows/contents.ts";
 import { isBefore } from "../../common/key_order.ts";
 import type { Store } from "../../store/store.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
 import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../deploys/layout.ts";
 import type { IndexFunction, IndexOutage, Program } from "../program.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
 import { ALL_KEYS, type IndexEntries, type IndexSource, itemKeyOf, keysOf } from "./layers.ts";
 import { DerivedIndex, MAX_MISFITS } from "./derived_index.ts";
 
@@ -18,6 +18,8 @@ const MAX_BACKLOG = 100_000;
  * @internal
  */
 export class DerivedIndexes implements IndexSource {
+  /** Whether the checks may skip written items. `SchemaChecks` sets it. */
+  trustsWrites = false;
   #tasks: readonly DerivedIndex[] = [];
   #all: readonly DerivedIndex[] = [];
   /** What the indexes were last brought in line with. */
@@ -50,9 +52,13 @@ export class DerivedIndexes implements IndexSource {
 
   /** Why some index cannot be read now; `null` if all can. */
   get outage(): IndexOutage | null {
-    const { all } = this;
-    if (all.some((index) => index.halt === null && isBehind(index))) return "building";
-    return all.some(({ failure }) => failure !== null) ? "failed" : null;
+    let outage: IndexOutage | null = null;
+    for (const index of this.tasks) {
+      if (index.isCheck) continue;
+      if (index.halt === null && isBehind(index)) return "building";
+      if (index.failure !== null) outage = "failed";
+    }
+    return outage;
   }
 
   open(definition: IndexFunction): IndexEntries | IndexOutage {
@@ -70,7 +76,7 @@ export class DerivedIndexes implements IndexSource {
         const items = index.due(index.isCheck ? MAX_MISFITS : Infinity);
         index.compute(items, () => true);
         index.commit(items);
-      } while (index.isBuilding || index.backlog > 0);
+      } while (index.hasWork);
     }
   }
 
@@ -84,9 +90,11 @@ export class DerivedIndexes implements IndexSource {
   }
 
   readonly #mark = (key: string): void => {
+    // A restore or a migration begins with one of these rows, and writes items without `set`.
+    if (key === MACHINE_PREFIX || key === LAYOUT_KEY) this.trustsWrites = false;
     for (const index of this.#tasks) {
       const item = itemKeyOf(index.definition, key);
-      if (item !== null) index.mark(item);
+      if (item !== null) index.mark(item, this.trustsWrites);
     }
   };
 
@@ -96,6 +104,7 @@ export class DerivedIndexes implements IndexSource {
     const data = this.dataVersion();
     const seen = this.#seen;
     if (contents === seen?.contents && data === seen.data) return;
+    this.trustsWrites = false;
     const steps = this.#stepsAhead(data);
     const conversions = steps?.filter(({ kind }) => kind === "each") ?? [];
     const isProgress = contents === seen?.contents && this.#tasks.length > 0 &&

@@ -64,15 +64,20 @@ export class Indexer {
 
   constructor(private readonly node: MachineNode, private readonly calls: CallParts) {}
 
-  /** Call this whenever the state has changed, and periodically. */
+  /** Retries what has failed, and reports what has changed. Call this after each slice, and periodically. */
   review(): void {
-    const { env, out, state: { indexes: { tasks: all } } } = this.node;
-    for (const index of all) {
+    for (const index of this.node.state.indexes.tasks) {
       this.#retryIfDue(index);
       this.#retryItemsIfDue(index);
       if (!index.isCheck) this.#report(index);
     }
-    if (this.#isScheduled || !all.some(hasWork)) return;
+  }
+
+  /** Sets the timer of the next slice if an index has work. Call this whenever the state has changed. */
+  schedule(): void {
+    if (this.#isScheduled) return;
+    const { env, out, state: { indexes: { tasks: all } } } = this.node;
+    if (!all.some(hasWork)) return;
     this.#isScheduled = true;
     const isUrgent = all.some(({ isBuilding, backlog }) => isBuilding || backlog >= SLICE_ITEMS);
     const collectMs = this.calls.live.isEmpty ? COLLECT_MS.unwatched : COLLECT_MS.watched;
@@ -85,11 +90,11 @@ export class Indexer {
       const key = index.halt?.key;
       if (!key || !results.some((result) => repairs(result, key))) continue;
       this.#repaired.set(index, key);
-      if (!index.isBuilding) index.build();
+      if (!index.isBuilding) index.rebuild();
     }
   }
 
-  /** Call this when the timer expires, and then `review`. */
+  /** Call this when the timer expires, and then `review` and `schedule`. */
   run(): void {
     const { env, options, state: { indexes: { tasks: all } } } = this.node;
     this.#isScheduled = false;
@@ -158,7 +163,7 @@ export class Indexer {
     // `failure` is `null` while a migration has yet to convert the items. A build would then halt on the next item.
     if (index.halt === null || index.isBuilding || index.failure === null) return;
     const { atMs, repairedAtMs } = this.#retries.get(index)!;
-    if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.build();
+    if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.rebuild();
   }
 
   /**
@@ -199,8 +204,8 @@ function repairs({ applied, update }: UpdateResult, key: string): boolean {
   return applied && isRepair(update) && Object(callOf(update).argument).key === key;
 }
 
-function hasWork({ isBuilding, backlog }: DerivedIndex): boolean {
-  return isBuilding || backlog > 0;
+function hasWork(index: DerivedIndex): boolean {
+  return index.hasWork;
 }
 
 /** No further item starts after this time. Committing the slice takes about as long again. */

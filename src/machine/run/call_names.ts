@@ -8,7 +8,7 @@ const MAX_LENGTH = 100;
  * Returns a hash of the call's first name, which normally needs no parsing of the argument. Use it only to group calls.
  */
 export function nameHashOf(call: Call): number {
-  return fnv1a(subjectOf(call) === null ? call.name.slice(0, MAX_LENGTH) : nameOf(call));
+  return fnv1a(call.form !== "reserved" || subjectOf(call) === null ? call.name.slice(0, MAX_LENGTH) : nameOf(call));
 }
 
 /** Returns the call's names as a short text, by which calls are reported and suspended. */

@@ -16,7 +16,6 @@ import { callOf, isCommand } from "./call.ts";
 import { machineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
-import { handOverUpdate } from "../deploys/member_builds.ts";
 import { TrialLog } from "../deploys/build_trial.ts";
 import { mayCut } from "./commands/long_arguments.ts";
 
@@ -89,7 +88,7 @@ export class MachineRuntime implements Runtime {
     this.calls.scheduler.counts.applied(results, entry.outputs);
     this.calls.execution.applied(entry, results);
     this.#indexer.applied(results);
-    this.rollout.failures.applied(results);
+    if (!this.rollout.isSettled) this.rollout.failures.applied(results);
     this.#maintenance.applied(results);
     this.background.applied(entry, results);
   }
@@ -101,15 +100,23 @@ export class MachineRuntime implements Runtime {
 
   review(): void {
     this.node.replication.time.review();
+    if (!this.rollout.isSettled) this.#reviewBuild();
+    this.#indexer.schedule();
+    this.background.review();
+  }
+
+  /** Finds out what this node's build can do with the data, and how that compares with the peers' builds. */
+  #reviewBuild(): void {
     this.#indexer.review();
     // A live query that was refused has read nothing, so no write would run it again.
-    if (this.rollout.announce()) this.calls.live.invalidateAll();
-    this.background.review();
+    if (this.rollout.review()) this.calls.live.invalidateAll();
+    this.routing.review();
   }
 
   timerFired(name: MachineTimer | "sync"): void {
     const { execution: { reservation }, live, scheduler } = this.calls;
     if (name === "sync") {
+      this.node.replication.time.checkLead();
       this.#timerAudit.advance(this.routing.isMixed);
       this.rollout.trial.announce();
       this.#trialLog.review();
@@ -119,6 +126,7 @@ export class MachineRuntime implements Runtime {
     if (name === "next slice") scheduler.nextSlice();
     if (name === "live queries") live.runDue();
     if (name === "index slice") this.#indexer.run();
+    if ((name === "index slice" || name === "sync") && this.rollout.isSettled) this.#reviewBuild();
     if (name === "machine timer" || name === "reservation" || name === "index slice" || name === "sync") this.review();
   }
 
@@ -136,12 +144,8 @@ export class MachineRuntime implements Runtime {
 
   hear(peer: string): void {
     this.routing.heard(peer);
-    // Each step of a deploy checked here depends on the members' heartbeats, and this heartbeat may be the last one
-    // that it was waiting for.
-    const { work, trial } = this.rollout;
-    if (work === "switch" || trial.isPending || handOverUpdate(this.node) !== null) {
-      this.node.out.setTimer("machine timer", 0);
-    }
+    if (this.rollout.heard()) this.node.out.setTimer("machine timer", 0);
+    this.#indexer.schedule();
   }
 
   receive(report: SlowCall): void {

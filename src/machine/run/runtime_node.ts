@@ -50,11 +50,12 @@ export interface RuntimeOptions {
    */
   readonly isEmbedded?: boolean;
   /**
-   * Remembers across restarts which builds of the state machine have been found to fit this node's data.
+   * Remembers across restarts which builds of the state machine have been found to fit this node's data. `ownId`
+   * identifies the build that is running.
    *
    * @internal
    */
-  readonly servedBuilds?: { readonly hasOwn: boolean; addOwn(): void };
+  readonly servedBuilds?: { readonly ownId?: string | undefined; readonly hasOwn: boolean; addOwn(): void };
   /**
    * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
    * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
@@ -83,6 +84,7 @@ export interface PeerHeartbeats {
 export interface ClusterClock {
   readonly forQuery: number;
   review(): void;
+  checkLead(): void;
 }
 
 /** @internal */

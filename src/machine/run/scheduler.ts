@@ -51,6 +51,8 @@ export class Scheduler implements Pacing {
   readonly counts: CallCounts;
   /** When the last full slice ended. It is computed, because the node's clock is frozen during a step. */
   busyUntilMs = -Infinity;
+  /** Whether the next entry must wait. A node without peers awaits no votes, and would decide a backlog in one step. */
+  holdsEntries = false;
   readonly #accounts = new Map<string, Account>();
   /** The accounts of the commands whose last call has filled a slice by itself. */
   readonly #slowCommands = new Map<string, true>();
@@ -62,7 +64,8 @@ export class Scheduler implements Pacing {
   #slice = { batch: -1, usedMs: 0 };
   /** Set from a full slice until the host has had its turn. */
   #isInGap = false;
-  #holdsEntries = false;
+  /** Until this is set, no account is heavy. */
+  #hasHadFullSlice = false;
   #expectsUntilMs = -Infinity;
   #awaitsRetryUntilMs = -Infinity;
 
@@ -77,9 +80,11 @@ export class Scheduler implements Pacing {
    */
   accountOf(call: Call): string {
     if (call.kind === "timer" || call.kind === "maintenance") return "timer";
-    const isNamed = call.kind === "query" ||
-      (this.#slowCommands.size > 0 && this.#slowCommands.has(namedAccount(call)));
-    return isNamed ? namedAccount(call) : call.token === undefined ? call.kind : `${call.kind} ${call.token}`;
+    const { kind, token } = call;
+    if (kind === "query" || (this.#slowCommands.size > 0 && this.#slowCommands.has(namedAccount(call)))) {
+      return namedAccount(call);
+    }
+    return token === undefined ? kind : `${kind} ${token}`;
   }
 
   /** Returns a number by which to sort the calls of an entry. It is positive only for those that yield. */
@@ -90,7 +95,7 @@ export class Scheduler implements Pacing {
 
   /** Returns whether the call should start only if no other work is waiting. */
   yields(call: Call): boolean {
-    return this.#isYielding(this.#laneOf(call)) && this.#isHeavy(this.accountOf(call));
+    return this.#hasHadFullSlice && this.#isYielding(this.#laneOf(call)) && this.#isHeavy(this.accountOf(call));
   }
 
   /** Moves the call's account to the end of the round. Call it for each call that is chosen, wherever it ran. */
@@ -116,6 +121,7 @@ export class Scheduler implements Pacing {
     account.turn = ++this.#turns;
     account.usedMs = tookMs + (account.slice === batch ? account.usedMs : 0);
     account.slice = batch;
+    this.#hasHadFullSlice ||= account.usedMs >= SLICE_MS;
     if (call.kind !== "index") {
       this.usage.add(id, call, tookMs);
       this.counts.ran(call, tookMs);
@@ -129,15 +135,10 @@ export class Scheduler implements Pacing {
     this.busyUntilMs = env.now() + this.#slice.usedMs;
     if (this.#isHeavy(id)) this.#laneOf(call).yieldUntilMs = this.busyUntilMs + account.usedMs;
     if (call.kind === "query") this.expectMessages((1 + IDLE_SHARE) * this.#slice.usedMs);
-    this.#holdsEntries ||= peers.length === 0 && (call.kind !== "query" || isOnTrial);
+    this.holdsEntries ||= peers.length === 0 && (call.kind !== "query" || isOnTrial);
     // Entries can follow each other within `GAP_MS`, so restarting the timer each time would starve the queries.
     if (!this.#isInGap) this.node.out.setTimer("next slice", GAP_MS);
     this.#isInGap = true;
-  }
-
-  /** Whether the next entry must wait. A node without peers awaits no votes, and would decide a backlog in one step. */
-  get holdsEntries(): boolean {
-    return this.#holdsEntries;
   }
 
   /** Gives turns to the account of a query until it has none left. The first turn usually starts at once. */
@@ -161,8 +162,8 @@ export class Scheduler implements Pacing {
     if (this.node.options.callGuard?.isOnTrial) return this.node.out.setTimer("next slice", GAP_MS);
     this.#slice.usedMs = 0;
     const endsGap = this.#isInGap;
-    if (this.#holdsEntries) this.node.offerSoon();
-    this.#holdsEntries = false;
+    if (this.holdsEntries) this.node.offerSoon();
+    this.holdsEntries = false;
     this.#isInGap = false;
     if (this.#waiting.size === 0) return;
     // Requests that arrived during the slice may still be on their way through the host, so a single gap without other
@@ -203,7 +204,7 @@ export class Scheduler implements Pacing {
 
   /** Call this after each entry. */
   decided(): void {
-    if (this.#turns === 0) return;
+    if (!this.#hasHadFullSlice) return;
     const latestMs = Math.max(this.node.env.now(), this.busyUntilMs) + MAX_YIELD_MS;
     for (const lane of Object.values(this.#lanes)) lane.yieldUntilMs = Math.min(lane.yieldUntilMs, latestMs);
   }
@@ -228,19 +229,22 @@ export class Scheduler implements Pacing {
   }
 
   #open(id: string): Account {
-    if (!this.#accounts.has(id)) setBounded(this.#accounts, id, { turn: 0, slice: -1, usedMs: 0 }, MAX_ACCOUNTS);
-    return this.#accounts.get(id)!;
+    let account = this.#accounts.get(id);
+    if (account !== undefined) return account;
+    setBounded(this.#accounts, id, account = { turn: 0, slice: -1, usedMs: 0 }, MAX_ACCOUNTS);
+    return account;
   }
 }
 
 /** Consecutive calls often have the same name. Reusing their account ID saves the maps from hashing a new string. */
-let lastNamed: Readonly<{ kind: string; token: string; hash: number; id: string }> | undefined;
+let lastNamed: Readonly<{ kind: string; token: string; name: string; id: string }> | undefined;
 
 function namedAccount(call: Call): string {
-  const { kind, token = "" } = call;
-  const hash = nameHashOf(call);
-  if (hash !== lastNamed?.hash || kind !== lastNamed.kind || token !== lastNamed.token) {
-    lastNamed = { kind, token, hash, id: `${kind} ${token} ${hash}` };
+  const { kind, form, name, token = "" } = call;
+  // The account of a built-in call may depend on its argument, and the name of a bare one may be long.
+  if (form !== "single") return `${kind} ${token} ${nameHashOf(call)}`;
+  if (name !== lastNamed?.name || kind !== lastNamed.kind || token !== lastNamed.token) {
+    lastNamed = { kind, token, name, id: `${kind} ${token} ${nameHashOf(call)}` };
   }
   return lastNamed.id;
 }

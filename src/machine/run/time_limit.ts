@@ -110,9 +110,10 @@ export class TimeLimit {
 
   /** Returns the reason for the client if this call has lately exceeded the limit or crashed, or is suspended. */
   knownRefusal(call: Call): Refusal | null {
-    const fatal = this.node.options.callGuard?.refusalOf(kindOf(call), call.text);
-    if (fatal) return fatal;
-    const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(call));
+    const fatal = this.node.options.callGuard?.refusalOf(kindOf(call), call.text) ?? null;
+    // The guard suspends only what it refuses, and every strike comes with an overlong call.
+    if (fatal !== null || this.#overlong.size === 0) return fatal;
+    const known = this.#overlong.get(this.#idOf(call));
     if (known !== undefined && this.node.env.now() < known.untilMs) return { code: "overlong", text: known.text };
     return this.isSuspended(call) ? { code: "overlong", text: this.#suspension(titleOf(call)) } : null;
   }

@@ -44,16 +44,20 @@ export class ClusterTime {
     return hasMachine ? Math.max(now, this.#estimate() ?? now) : now;
   }
 
-  /** Call this whenever the state has changed, and periodically. */
+  /** Call this whenever the state has changed. */
   review(): void {
-    const { env, out, state: { now } } = this.node;
+    const { env, state: { now } } = this.node;
     // Restarting the extrapolation at every timestamp would lose the time that each decision takes.
     if (now > this.#extrapolated || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
+  }
+
+  /** Logs it if the cluster time has got ahead of the clocks. Call this periodically. */
+  checkLead(): void {
     const leadMs = this.#leadMs();
     if (leadMs === null) return;
     if (leadMs > MIN_AHEAD_MS && !this.#isAhead) {
       const { text, next } = timeAheadNotice(leadMs);
-      out.put({ kind: "trouble", text: `${text}: ${next}` });
+      this.node.out.put({ kind: "trouble", text: `${text}: ${next}` });
     }
     this.#isAhead = leadMs > (this.#isAhead ? 0 : MIN_AHEAD_MS);
   }

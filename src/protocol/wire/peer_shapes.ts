@@ -99,6 +99,7 @@ const hello = openRecord<Hello>({ memory: name, asks: flag }, {
     collectionsHash: whole(),
     collections: listOf(whole()),
     misfits: listOf(tuple([whole(), whole()])),
+    schemas: whole(),
     isChecking: flag,
     isOnTrial: flag,
   }),

@@ -11,9 +11,9 @@ const MAX_BUILDS = 100;
 
 /** A node works without the file, so errors are ignored. A rollback is then tried like a new build. */
 export class ServedBuilds {
+  ownId: string | undefined;
   readonly #path: string;
   #builds: readonly string[] = [];
-  #own: string | undefined;
 
   constructor(statePath: string, private readonly host: Machine = REAL_HOST) {
     this.#path = statePath.replace(/(\.json)?$/, ".builds");
@@ -28,18 +28,18 @@ export class ServedBuilds {
     const { model, code, collections, describeSchemas, indexes } = program;
     const unique = indexes.filter(({ splitUnique }) => splitUnique).map(({ name }) => name);
     const declared = JSON.stringify([model.version, code, collections, unique, describeSchemas()]);
-    this.#own = `${sourceHash(sourcePath).toString(36)}-${fnv1a(declared).toString(36)}`;
+    this.ownId = `${sourceHash(sourcePath).toString(36)}-${fnv1a(declared).toString(36)}`;
     const text = ignoreErrors(() => new TextDecoder().decode(this.host.files.readFileSync(this.#path)));
     this.#builds = text?.split("\n").filter(Boolean) ?? [];
   }
 
   get hasOwn(): boolean {
-    return this.#own !== undefined && this.#builds.includes(this.#own);
+    return this.ownId !== undefined && this.#builds.includes(this.ownId);
   }
 
   addOwn(): void {
-    if (this.#own === undefined) return;
-    const text = [...this.#builds, this.#own].slice(-MAX_BUILDS).join("\n");
+    if (this.ownId === undefined) return;
+    const text = [...this.#builds, this.ownId].slice(-MAX_BUILDS).join("\n");
     ignoreErrors(() => writeAtomically(this.host, this.#path, new TextEncoder().encode(`${text}\n`)));
   }
 }

@@ -215,7 +215,11 @@ export class Host {
     const { nodeClass, earlierMachines, sizes, runWithin } = this.options;
     const build = this[BUILD];
     const createMachine = earlierMachines?.[build] ?? this.options.createMachine;
-    const servedBuilds = { hasOwn: this.#servedBuilds.has(build), addOwn: () => void this.#servedBuilds.add(build) };
+    const servedBuilds = {
+      ownId: String(build),
+      hasOwn: this.#servedBuilds.has(build),
+      addOwn: () => void this.#servedBuilds.add(build),
+    };
     const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
     const env = this.createEnv(clocks);
     this.node = new nodeClass({

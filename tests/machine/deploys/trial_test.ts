@@ -64,6 +64,8 @@ class Shop extends DeployCluster {
   #served = new Set<string>();
   #classes: unknown[] = [];
   isEmbedded = false;
+  /** Set if the hosts cannot tell the builds apart, as when only a package has changed. */
+  hasOneId = false;
 
   static with(Machine: DeployCluster["Machine"], nodeClass = MODES["without a master"], orders = 6): Shop {
     const cluster = new Shop(Machine, { nodeClass });
@@ -79,7 +81,8 @@ class Shop extends DeployCluster {
     if (!this.#classes.includes(Machine)) this.#classes.push(Machine);
     for (const name of names) {
       const id = `${name} ${this.#classes.indexOf(Machine)}`;
-      const servedBuilds = { hasOwn: this.#served.has(id), addOwn: () => void this.#served.add(id) };
+      const ownId = this.hasOneId ? "0" : String(this.#classes.indexOf(Machine));
+      const servedBuilds = { ownId, hasOwn: this.#served.has(id), addOwn: () => void this.#served.add(id) };
       this.restart([name], { servedBuilds, isEmbedded: this.isEmbedded });
     }
   }
@@ -209,6 +212,44 @@ Deno.test("a new value of an enumeration makes no old node unready, and does not
   // The old misfit does not let a further mistake through.
   cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
   await assertSeen(cluster, `${STOPPED},misfit_items`);
+});
+
+Deno.test("only the proposer checks a written item, unless a member has another build", () => {
+  const cluster = Shop.with(release("first"));
+  const validationsOfPut = (): number => {
+    cluster.run(3000);
+    validations = 0;
+    cluster.put(7);
+    cluster.run(3000);
+    return validations;
+  };
+  assertEquals(validationsOfPut(), 1);
+  const Next = release("next");
+  cluster.deploy(Next, "C");
+  assertEquals(validationsOfPut(), 1 + NAMES.length);
+  cluster.deploy(Next, "AB");
+  assertEquals(validationsOfPut(), 1);
+});
+
+Deno.test("nodes with one build find the misfit of a restore, and see that a command has corrected it", async () => {
+  const cluster = Shop.with(release("first"));
+  cluster.run(3000);
+  cluster.load({ ...cluster.backUp(), "_machine/orders/#a0": "{}" });
+  await assertSeen(cluster, "ABC ready, status fails: misfit_items");
+  cluster.put(0);
+  await assertSeen(cluster, ALL_WELL);
+});
+
+Deno.test("a node checks its items again if a peer with the same build finds a misfit that it has skipped", async () => {
+  const First = release("first");
+  const cluster = Shop.with(First);
+  cluster.hasOneId = true;
+  cluster.deploy(release("next", { checks: { ...FIRST, state: oneOf("open", "paid") } }), "A");
+  assertEquals(cluster.put(0, { state: "paid" }), "next");
+  await assertSeen(cluster, ALL_WELL);
+  cluster.deploy(First, "A");
+  await assertSeen(cluster, "ABC ready, status fails: misfit_items");
+  assertEquals(cluster.nodes.map(({ state }) => state.indexes!.checks[0]!.failedItems), [1, 1, 1]);
 });
 
 Deno.test("a new collection deploys and rolls back, and its items are then reported", async () => {
