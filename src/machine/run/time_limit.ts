@@ -22,8 +22,19 @@ const SUSPENDED_LIMITS = 10;
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
 export const SLOW_MS = 50;
 
-/** `answer` returns the result of a query, or throws what it has thrown, or why it was refused. */
-type QueryOutcome = Readonly<{ answer: () => string | null; tookMs: number }>;
+/**
+ * A query in a turn. `TimeLimit.queries` fills in the other fields.
+ *
+ * @internal
+ */
+export interface TimedQuery {
+  readonly call: Call;
+  /** Its answer as JSON. */
+  text: string | null;
+  /** What it has thrown, or why it was refused. */
+  failure: { readonly error: unknown } | null;
+  tookMs: number;
+}
 
 /**
  * Limits the time of a state machine's calls, and remembers those that exceed it. Otherwise a client's retries would
@@ -60,40 +71,51 @@ export class TimeLimit {
 
   /**
    * Runs queries under one timeout and one announcement to the `CallGuard`, which cost more than most queries. Returns
-   * the outcomes of the first query, and of the following ones that could start within `sliceMs`.
+   * how many have run: the first query, and the following ones that could start within `sliceMs`.
    */
-  queries(
-    calls: readonly Call[],
-    read: (position: number) => string | null,
+  queries<Query extends TimedQuery>(
+    queries: readonly Query[],
+    answer: (query: Query) => string | null,
     sliceMs: number,
     isGuarded: boolean,
-  ): QueryOutcome[] {
-    const { options } = this.node;
-    const callGuard = isGuarded ? options.callGuard : undefined;
-    const known = this.knownRefusal(calls[0]!);
-    if (known !== null) return [{ answer: throwing(new RefusalError(known)), tookMs: 0 }];
-    const limitMs = isGuarded ? this.#limitMs + (calls.length > 1 ? sliceMs : 0) : Infinity;
-    callGuard?.announce("query", calls.map(({ text }) => text), limitMs);
-    const started: { readonly atMs: number; answer?: QueryOutcome["answer"] }[] = [{ atMs: 0 }];
+  ): number {
+    const callGuard = isGuarded ? this.node.options.callGuard : undefined;
+    const known = this.knownRefusal(queries[0]!.call);
+    if (known !== null) {
+      queries[0]!.failure = { error: new RefusalError(known) };
+      return 1;
+    }
+    const limitMs = isGuarded ? this.#limitMs + (queries.length > 1 ? sliceMs : 0) : Infinity;
+    callGuard?.announce("query", queries.map(({ call }) => call.text), limitMs);
+    const startsMs = [0];
+    let finished = 0;
     const totalMs = this.run(limitMs, (elapsedMs) => {
       // `run` calls this function again if the host was paused, so discard the first attempt.
-      started.length = 1;
-      for (let position = 0;; position++) {
-        callGuard?.starts("query", calls[position]!.text);
-        started[position]!.answer = captureOutcome(() => read(position));
-        const next = calls[position + 1];
-        if (next === undefined || callGuard?.isOnTrial || this.knownRefusal(next) !== null) return;
+      startsMs.length = 1;
+      finished = 0;
+      for (const query of queries) {
+        callGuard?.starts("query", query.call.text);
+        query.failure = null;
+        try {
+          query.text = answer(query);
+        } catch (error) {
+          query.failure = { error };
+        }
+        const next = queries[++finished];
+        if (next === undefined || callGuard?.isOnTrial || this.knownRefusal(next.call) !== null) return;
         const atMs = elapsedMs();
         if (atMs >= sliceMs) return;
-        started.push({ atMs });
+        startsMs.push(atMs);
       }
     });
-    return started.map(({ atMs, answer }, position) => {
-      const tookMs = (started[position + 1]?.atMs ?? totalMs) - atMs;
-      if (tookMs >= SLOW_MS) this.noteSlow(calls[position]!, tookMs);
-      answer ??= throwing(new RefusalError(this.refuse(calls[position]!)));
-      return { answer, tookMs: Math.min(tookMs, this.#limitMs) };
-    });
+    for (let at = 0; at < startsMs.length; at++) {
+      const query = queries[at]!;
+      const tookMs = (startsMs[at + 1] ?? totalMs) - startsMs[at]!;
+      if (tookMs >= SLOW_MS) this.noteSlow(query.call, tookMs);
+      if (at >= finished) query.failure = { error: new RefusalError(this.refuse(query.call)) };
+      query.tookMs = Math.min(tookMs, this.#limitMs);
+    }
+    return startsMs.length;
   }
 
   noteSlow(call: Call, measuredMs: number): void {
@@ -194,22 +216,6 @@ function kindOf({ kind }: Call): "command" | "query" {
 
 function titleOf(call: Call): string {
   return `the ${kindOf(call)} ${nameOf(call)}`;
-}
-
-/** Calls `run` now, and returns a function that returns or throws what it did. */
-function captureOutcome<T>(run: () => T): () => T {
-  try {
-    const result = run();
-    return () => result;
-  } catch (error) {
-    return throwing(error);
-  }
-}
-
-function throwing(error: unknown): () => never {
-  return () => {
-    throw error;
-  };
 }
 
 /** Broadcasts news about a call. */

@@ -33,11 +33,12 @@ export function respondToBatch(
   runs: readonly (QueryRun | null)[],
   nodeInstanceNumber: number,
 ): void {
-  const all = runs.map((run) => batchAnswerOf(node, run));
-  const units = all.reduce(
-    (sum: number, answer, at) => sum + (runs[at]?.copy?.units ?? runs[at]?.text?.length ?? valueBytes(answer)),
-    0,
-  );
+  let units = 0;
+  const all = runs.map((run) => {
+    const answer = batchAnswerOf(node, run);
+    units += typeof answer === "string" ? answer.length : Array.isArray(answer) ? run!.copy!.units : valueBytes(answer);
+    return answer;
+  });
   // Within the process, only each single answer has a limit, which a copy is far below.
   const fits = units <= MAX_UPDATE_BYTES / MAX_UNIT_BYTES || (asker.isInProcess && all.every(Array.isArray));
   const answers = fits ? all : withinOneMessage(all);
@@ -64,7 +65,7 @@ function answerNow(node: ServingNode, query: string): BatchAnswer {
 
 function batchAnswerOf(node: ServingNode, run: QueryRun | null): BatchAnswer {
   if (run === null) return false;
-  if (run.failure === null) return run.copy ? [run.copy.json!] : run.text;
+  if (run.failure === null) return run.text ?? (run.copy?.json ? [run.copy.json] : null);
   // Another node may be able to answer, if it has other code, or has not crashed in this query.
   if (node.execution.runtime.routing.isMixed) return false;
   const result = failureOf(node, run);

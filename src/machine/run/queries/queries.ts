@@ -10,7 +10,7 @@ import { nameOf } from "../call_names.ts";
 import { describeThrown, describeWithoutValues, refusalOf } from "../machine_errors.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
 import type { Scheduler } from "../scheduler.ts";
-import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
+import { SLOW_MS, type TimedQuery, type TimeLimit } from "../time_limit.ts";
 import { AnswerCopy } from "./answer_copy.ts";
 import { LiveQueries } from "./live_queries.ts";
 import { ReadSet } from "./read_set.ts";
@@ -34,13 +34,11 @@ const MAX_NAMES = 1000;
 const MAX_QUICK_MS = 1;
 
 /** @internal */
-export interface QueryRun {
-  readonly call: Call;
-  /** The answer as JSON; `null` if there is none, or `copy` has it. */
-  text: string | null;
-  copy: AnswerCopy | null;
-  /** What the query has thrown. */
-  failure: { readonly error: unknown } | null;
+export interface QueryRun extends TimedQuery {
+  /** Set if `screen` has refused the query. */
+  readonly refusal?: Refusal | null | undefined;
+  /** If the query has not failed, and this has `json`, that is the answer instead of `text`. */
+  readonly copy: AnswerCopy | undefined;
   /** What it has read, if a live query needs to know. */
   readonly reads: ReadSet | undefined;
   readonly ranAt: QueryPosition;
@@ -192,28 +190,25 @@ export class Queries {
         finish(jobs, call, null);
         continue;
       }
-      const copy = takesCopy ? new AnswerCopy() : null;
-      if (runs.push({ call, text: null, copy, failure: null, reads, ranAt }) === MAX_PER_TURN) break;
+      const copy = call.taker = takesCopy ? new AnswerCopy() : undefined;
+      const run = { call, refusal: this.screen?.(call), text: null, failure: null, tookMs: 0, copy, reads, ranAt };
+      if (runs.push(run) === MAX_PER_TURN) break;
     }
-    const calls = runs.map(({ call }) => call);
-    const refusals = calls.map((call) => this.screen?.(call));
-    const read = (at: number): string | null => {
-      if (refusals[at]) throw new RefusalError(refusals[at]);
-      const { call, copy, reads } = runs[at]!;
-      call.taker = copy ?? undefined;
+    const answer = ({ call, refusal, reads }: QueryRun): string | null => {
+      if (refusal) throw new RefusalError(refusal);
       return state.query(call, instanceNumber, now, reads);
     };
-    const outcomes = runs.length === 0 ? [] : this.timeLimit.queries(calls, read, scheduler.leftMs, isGuarded);
+    const count = runs.length === 0 ? 0 : this.timeLimit.queries(runs, answer, scheduler.leftMs, isGuarded);
     let totalMs = 0;
-    for (const [at, { answer, tookMs }] of outcomes.entries()) {
-      const run = settle(runs[at]!, answer);
-      totalMs += tookMs;
-      scheduler.charge(run.call, tookMs, at === outcomes.length - 1);
+    for (let at = 0; at < count; at++) {
+      const run = runs[at]!;
+      totalMs += run.tookMs;
+      scheduler.charge(run.call, run.tookMs, at === count - 1);
       this.#report(run);
-      if (tookMs >= SLOW_MS) this.#keep(run, jobs.get(run.call.text)!, tookMs);
+      if (run.tookMs >= SLOW_MS) this.#keep(run, jobs.get(run.call.text)!);
       finish(jobs, run.call, run);
     }
-    if (totalMs > outcomes.length * MAX_QUICK_MS) this.#markSlow(account, jobs);
+    if (totalMs > count * MAX_QUICK_MS) this.#markSlow(account, jobs);
     else this.#slowAccounts.delete(account);
     if (jobs.size === 0) this.#jobs.delete(account);
     return jobs.size > 0;
@@ -234,10 +229,15 @@ export class Queries {
     }
     const { now } = this.#time;
     const copy = call.taker = new AnswerCopy();
-    const run: QueryRun = { call, text: null, copy, failure: null, reads: undefined, ranAt: [instanceNumber, now] };
-    const { text, failure } = settle(run, () => state.query(call, instanceNumber, now));
-    if ((text?.length ?? 0) > MAX_UPDATE_BYTES / MAX_UNIT_BYTES) return null;
-    if (failure !== null && refusalOf(failure.error).code !== "machine") return null;
+    const ranAt = [instanceNumber, now] as const;
+    const run: QueryRun = { call, text: null, failure: null, tookMs: 0, copy, reads: undefined, ranAt };
+    try {
+      run.text = state.query(call, instanceNumber, now);
+    } catch (error) {
+      if (refusalOf(error).code !== "machine") return null;
+      run.failure = { error };
+    }
+    if (run.text !== null && run.text.length > MAX_UPDATE_BYTES / MAX_UNIT_BYTES) return null;
     this.scheduler.counts.ran(call, env.now() - startMs);
     this.#report(run);
     return run;
@@ -253,11 +253,11 @@ export class Queries {
     }
   }
 
-  #keep(run: QueryRun, { waiters }: Job, tookMs: number): void {
+  #keep(run: QueryRun, { waiters }: Job): void {
     // A script whose IDs lack the prefix `OPEN_ID` may use one ID for all its requests. Its next request would look
     // like a copy, and get a stale answer.
     const ids = new Set(waiters.map(({ waiter }) => originalIdOf(waiter)).filter((id) => id.startsWith(OPEN_ID)));
-    const untilMs = this.node.env.now() + tookMs + DUPLICATES_WITHIN_MS;
+    const untilMs = this.node.env.now() + run.tookMs + DUPLICATES_WITHIN_MS;
     if (ids.size > 0) setBounded(this.#slowRuns, ids, { run, untilMs }, MAX_SLOW_RUNS);
   }
 
@@ -275,17 +275,6 @@ export class Queries {
     const text = `${subject}: ${describeThrown(failure!.error)}`;
     out.put({ kind: "trouble", code: "query_failed", text, redactedText });
   }
-}
-
-/** Records what `answer` returns or throws. */
-function settle(run: QueryRun, answer: () => string | null): QueryRun {
-  try {
-    run.text = answer();
-  } catch (error) {
-    run.failure = { error };
-  }
-  if (run.failure !== null || run.text !== null || run.copy?.json === null) run.copy = null;
-  return run;
 }
 
 function finish(jobs: Map<string, Job>, { text }: Call, run: QueryRun | null): void {
