@@ -58,7 +58,7 @@ import { ClusterLog } from "../server/host/cluster_log.ts";
 import { projectOf } from "../server/host/project_file.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
-import { drain, routerOf } from "../client/calls/drain.ts";
+import { routerOf } from "../client/routing/router.ts";
 import { withoutValues } from "../server/host/without_values.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf, openLocalClient, untilIndexed, untilReady, withoutThrowing } from "./own_node.ts";
@@ -247,7 +247,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   });
   const stopping = new AbortController();
   const stop = () => {
-    if (!stopping.signal.aborted && endReason === null) drain(client).then(() => server.stop());
+    if (!stopping.signal.aborted && endReason === null) routerOf(client).drain().then(() => server.stop());
     stopping.abort();
     return finished;
   };

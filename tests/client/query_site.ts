@@ -4,10 +4,9 @@ import type { NodeOptions } from "../../src/node/ports.ts";
 import { Server } from "../../src/server/host/server.ts";
 import { Site } from "../operator/site.ts";
 import type { Volume } from "../operator/volume.ts";
-import { loadBatching } from "../../src/client/calls/call_sender.ts";
 
-// Virtual time would not wait for these.
-await Promise.all([loadBatching(), import("../../src/client/calls/live_query.ts")]);
+// Virtual time would not wait for this.
+await import("../../src/client/calls/live_query.ts");
 
 /** `id` keeps queries from sharing a run. */
 export type Cost = Readonly<{ ms?: number; length?: number; id?: number }>;

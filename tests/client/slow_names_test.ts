@@ -1,5 +1,5 @@
 // Reports on a member whose host name is slow to resolve.
-import { routerOf } from "../../src/client/calls/drain.ts";
+import { routerOf } from "../../src/client/routing/router.ts";
 import { answersOf, askNodes } from "../../src/client/diagnosis/reports.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";

@@ -1,11 +1,18 @@
 // A planted bug that the torture test must detect: a node's own client gets answers before the node has reached
 // a query's token.
-import { TokenReads } from "../../src/client/batching/token_reads.ts";
+import { CallSender } from "../../src/client/calls/call_sender.ts";
 
-const { ask } = TokenReads.prototype;
+const { query } = CallSender.prototype;
 
-TokenReads.prototype.ask = function (name, text, options, token, isOnlyCall) {
-  return ask.call(this, name, text, options, String(token).replace(/\d+$/, "0"), isOnlyCall);
+CallSender.prototype.query = function (name, text, options, token, isOnlyCall) {
+  return query.call(
+    this,
+    name,
+    text,
+    options,
+    typeof token === "string" ? token.replace(/\d+$/, "0") : token,
+    isOnlyCall,
+  );
 };
 
 export { default } from "./keyed_journal.ts";

@@ -1,6 +1,7 @@
 // Makes the calls of `torture --commands`, in the test's process or in a node's. It runs on Node.js too.
 import { CallError, type PaxosClient } from "@paxos/paxos/client";
 import type { Router } from "../../src/client/routing/router.ts";
+import { observeResponses } from "./responses.ts";
 import type Journal from "./keyed_journal.ts";
 
 /** Short enough that some outcomes are unknown. */
@@ -81,25 +82,23 @@ function failureOf(error: unknown): Result {
 
 /** Outcomes do not say whether a call was part of a batch, so this looks inside the client. */
 function observePaths(client: PaxosClient, count: (path: string, count: number) => void): void {
-  const { exchange, exchange: { options: { local } } }: Router = Reflect.get(client, Symbol.for("paxos.router"));
-  const ask = exchange.ask.bind(exchange);
+  const router: Router = Reflect.get(client, Symbol.for("paxos.router"));
+  const { local } = router.exchange;
   // A batch may be sent to several nodes.
   const counted = new WeakSet<object>();
-  exchange.ask = async (node, question, options) => {
-    const response = await ask(node, question, options);
+  observeResponses(router, (question, response) => {
     const batch: readonly unknown[] | undefined = Reflect.get(
       "update" in question ? question.update : question,
       "batch",
     );
-    const isAnswer = response !== null && ("answers" in response || Reflect.get(response, "outcome") === "chosen");
-    if (batch === undefined || !isAnswer || counted.has(batch)) return response;
+    const isAnswer = "answers" in response || Reflect.get(response, "outcome") === "chosen";
+    if (batch === undefined || !isAnswer || counted.has(batch)) return;
     counted.add(batch);
     const kind = "update" in question ? "commands" : "atLeast" in question ? "token queries" : "queries";
     count(`batches of ${kind}`, 1);
     count(`${kind} in batches`, batch.length);
     if (kind === "commands") count("keys in batches", (batch as string[][]).filter(([, key]) => key).length);
-    return response;
-  };
+  });
   const readDirectly = local?.readDirectly?.bind(local);
   if (readDirectly === undefined) return;
   local!.readDirectly = (...args) => {

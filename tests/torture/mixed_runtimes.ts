@@ -5,7 +5,7 @@ import type { Program } from "../support/paxos_process.ts";
 import { FAULTY_NODE } from "./node.ts";
 import { createNodeJsProject, EMBEDDED_NODE } from "./node_js_project.ts";
 
-const MODULES = ["faulty_embedded_node", "faulty_socket", "journal_caller", "journal", "keyed_journal"]
+const MODULES = ["faulty_embedded_node", "faulty_socket", "journal_caller", "journal", "keyed_journal", "responses"]
   .map((name) => import.meta.resolve(`./${name}.ts`));
 
 export class MixedRuntimes {

@@ -30,7 +30,7 @@ import { withProgramName } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, missingMachineFile, summaryOf } from "../../client/diagnosis/summary.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
-import { routerOf } from "../../client/calls/drain.ts";
+import { routerOf } from "../../client/routing/router.ts";
 
 /** The page that explains every code, relative to the root of the repository. */
 export const FINDINGS_PAGE = "src/docs/reference/findings.md";

@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import type { ValueCalls } from "../../client/calls/same_cluster.ts";
+import type { ValueCalls } from "../../client/calls/update.ts";
 import { within } from "../../system/platform/within.ts";
 import { type Contender, ELECT_EXIT, type Log } from "../../client/jobs/contender.ts";
 import { type Lease, RELEASE_MS } from "../../client/leases/election.ts";

@@ -1,7 +1,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
-import { withinOneCluster } from "../../client/calls/same_cluster.ts";
+import { withinOneCluster } from "../../client/calls/update.ts";
 import { jsonBytes, keyError, tooLarge } from "../../store/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";

@@ -1,7 +1,7 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
 import type { WatchOptions } from "../../client/api/options.ts";
 import { namesQuery, watchQuery } from "../../client/calls/live_query.ts";
-import { routerOf } from "../../client/calls/drain.ts";
+import { routerOf } from "../../client/routing/router.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { isQuery } from "../../machine/run/call.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";

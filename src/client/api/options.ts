@@ -144,11 +144,12 @@ export function requireOptions(method: string, options: unknown): void {
  * Throws a `TypeError` for an option that is neither `known` nor one of `CallOptions`. It may be meant as a condition
  * or an expiry, so a write must not go ahead without it. JavaScript callers get no type error.
  */
-export function refuseUnknown(method: string, options: object, ...known: string[]): void {
-  const names = [...known, "node", "timeoutMs"];
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || names.includes(name)) continue;
-    throw new TypeError(`${method} does not support the option ${name}: it takes only ${names.join(", ")}`);
+export function refuseUnknown(method: string, options: object, known: readonly string[] = []): void {
+  for (const name of Object.keys(options)) {
+    if (name === "timeoutMs" || name === "node" || known.includes(name)) continue;
+    if (Reflect.get(options, name) === undefined) continue;
+    const names = [...known, "node", "timeoutMs"].join(", ");
+    throw new TypeError(`${method} does not support the option ${name}: it takes only ${names}`);
   }
 }
 

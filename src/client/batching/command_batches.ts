@@ -1,7 +1,7 @@
 import { batchCommand } from "../../machine/run/call.ts";
 import type { BatchCommand, BatchResult } from "../../store/entry.ts";
 import type { CallOptions } from "../api/options.ts";
-import { COMMAND_FIELDS, proposeUpdate } from "../calls/writes.ts";
+import { COMMAND_FIELDS, proposeUpdate, proposeValue } from "../calls/writes.ts";
 import { COMPLETES } from "../api/on_behalf.ts";
 import { fromJson } from "../../common/json.ts";
 import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../store/limits.ts";
@@ -14,7 +14,7 @@ import { within } from "../../system/platform/within.ts";
 
 /** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */
 const MIN_LEFT_MS = 20;
-/** Leaves room for results that are longer than the earlier ones. */
+/** Allows for results that are longer than the earlier ones. */
 const RESULT_MARGIN = 1.5;
 const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
 
@@ -27,11 +27,12 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
   /** Resolves once all commands of the latest batch have their outcomes. */
   #latest: Promise<void> = Promise.resolve();
 
-  constructor(
-    router: Router,
-    protected readonly sendAlone: (text: string, options: CallOptions) => Promise<ProposeOutcome>,
-  ) {
+  constructor(router: Router) {
     super(router, MAX_BATCH_BYTES);
+  }
+
+  protected sendAlone(text: string, options: CallOptions): Promise<ProposeOutcome> {
+    return proposeValue(this.router, text, options);
   }
 
   /** The first command of a name goes alone, because its result may be too long for a batch. */
@@ -55,9 +56,9 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
 
   async #send(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number, previous: Promise<void>): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
-    const options = { timeoutMs, [COMPLETES]: true, [COMMAND_FIELDS]: { batch: jobs.map(commandOf) } };
+    const options = { timeoutMs, [COMPLETES]: true };
     const command = this.#command;
-    const whole = this.router.withAuthFailure(await proposeUpdate(this.router, command, options));
+    const whole = await proposeUpdate(this.router, { value: command, batch: jobs.map(commandOf) }, options);
     if (whole.outcome === "unknown") return jobs.forEach(({ resolve }) => resolve({ ...whole }));
     const results = whole.outcome === "chosen" ? fromJson<BatchResult[]>(whole.result!) : [];
     this.noteBatch(results.length === jobs.length);

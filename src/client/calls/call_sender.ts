@@ -1,19 +1,24 @@
-// Sends the encoded calls of a state machine: alone, or in batches once calls overlap.
+// Sends the encoded calls of a state machine: alone, in batches once calls overlap, or as direct reads.
 import { queryTooLong } from "../../store/limits.ts";
+import { AT_LEAST } from "../api/on_behalf.ts";
 import type { CallOptions, WatchOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
-import type { Batching, SingleCalls } from "../batching/batching.ts";
-import type { Found } from "../batching/query_batches.ts";
+import { CommandBatches } from "../batching/command_batches.ts";
+import { DirectReads } from "../batching/direct_reads.ts";
+import { type Found, QueryBatches } from "../batching/query_batches.ts";
 import type { Router } from "../routing/router.ts";
+import { SocketTransport } from "../transport/socket_transport.ts";
 import type { OutageMonitor } from "./outages.ts";
+import { readValue } from "./reads.ts";
+import { proposeValue } from "./writes.ts";
 
-let batchingModule: typeof import("../batching/batching.ts") | undefined;
-let loading: Promise<unknown> | undefined;
+const TOKEN = /^([\w-]*)\.(\d{1,15})$/;
 
-/** An embedded node calls this at its start, so that its first query with a token gets ahead of a `stop`. */
-export function loadBatching(): Promise<unknown> {
-  return loading ??= import("../batching/batching.ts").then((loaded) => batchingModule = loaded);
-}
+const INVALID_TOKEN = "the option atLeast is invalid: pass a connection's token unchanged, or undefined";
+const FOREIGN_TOKEN =
+  "the token in atLeast is not from this cluster, is ahead of it, or predates its recovery: ask without it";
+
+type Token = Readonly<{ text: unknown; clusterId: string; instance: number }>;
 
 /** Built-in calls have no versions, and go alone. */
 export function isBuiltIn(name: string): boolean {
@@ -22,45 +27,49 @@ export function isBuiltIn(name: string): boolean {
 
 /** All connections of a client share one sender, so that their calls can share a batch. */
 export class CallSender {
-  /** The number of commands and queries in progress. */
-  #openCalls = 0;
-  #batching: Batching | undefined;
+  /** The number of commands and queries in progress. A connection counts its call before it sends it. */
+  openCalls = 0;
+  /** `null` over HTTPS, where each command is checked and logged as a request of its own. */
+  readonly #commands: CommandBatches | null;
+  readonly #queries: QueryBatches;
+  readonly #direct: DirectReads;
+  #lastToken: Token | undefined;
 
-  constructor(
-    private readonly router: Router,
-    private readonly single: SingleCalls,
-    private readonly outages: OutageMonitor,
-  ) {}
+  constructor(private readonly router: Router, private readonly outages: OutageMonitor) {
+    this.#commands = router.exchange.remote instanceof SocketTransport ? new CommandBatches(router) : null;
+    this.#queries = new QueryBatches(router);
+    this.#direct = new DirectReads(router);
+  }
 
   get clusterId(): string | undefined {
     return this.router.tracker.id;
   }
 
-  async command(name: string, text: string, options: CallOptions, mayBatch: boolean): Promise<ProposeOutcome> {
-    const isOnlyCall = ++this.#openCalls === 1;
-    try {
-      const batches = mayBatch && !isBuiltIn(name) ? this.#batchingIfLoaded()?.commands : null;
-      return await (batches?.add(name, text, options, isOnlyCall) ?? this.single.propose(text, options));
-    } finally {
-      this.#openCalls--;
-    }
+  command(name: string, text: string, options: CallOptions, mayBatch: boolean): Promise<ProposeOutcome> {
+    if (!mayBatch || this.#commands === null || isBuiltIn(name)) return proposeValue(this.router, text, options);
+    return this.#commands.add(name, text, options, this.openCalls === 1);
   }
 
   /** Returns a text if the query is too long, or its token is refused. */
-  async query(name: string, key: string, options: CallOptions, token: unknown): Promise<Found | string> {
-    const tooLong = queryTooLong(key);
+  query(
+    name: string,
+    text: string,
+    options: CallOptions,
+    atLeast: unknown,
+    isOnlyCall: boolean = this.openCalls === 1,
+  ): Found | string | Promise<Found | string> {
+    const tooLong = queryTooLong(text);
     if (tooLong !== null) return tooLong;
-    const hasToken = token !== undefined && token !== null;
-    const isOnlyCall = ++this.#openCalls === 1;
-    try {
-      if (hasToken && batchingModule === undefined) await loadBatching();
-      const batching = this.#batchingIfLoaded();
-      if (hasToken) return await batching!.tokenReads.ask(name, key, options, token, isOnlyCall);
-      if (batching === undefined || isBuiltIn(name)) return await this.single.get({ ...options, key });
-      return await batching.ask(name, key, options, isOnlyCall);
-    } finally {
-      this.#openCalls--;
-    }
+    const token = atLeast === undefined || atLeast === null ? null : this.#parse(atLeast);
+    if (token === undefined) return INVALID_TOKEN;
+    if (token === null && isBuiltIn(name)) return readValue(this.router, text, options);
+    const found = token === null
+      ? this.#direct.atMaster(text, options, isOnlyCall)
+      : this.#direct.atLeast(text, options, isOnlyCall, token.clusterId, token.instance);
+    if (found instanceof Promise) return found.then(() => this.query(name, text, options, atLeast, isOnlyCall));
+    if (found !== null) return found;
+    if (token === null) return this.#queries.add(name, text, options, isOnlyCall);
+    return this.#queryWithToken(name, text, options, token, isOnlyCall);
   }
 
   /** Yields the text of a query's answer, and of each changed one. */
@@ -69,10 +78,29 @@ export class CallSender {
     yield* this.outages.limitWatch(options, (options) => watchQuery(this.router, key, options));
   }
 
-  /** Starts loading the code once calls overlap. They go alone meanwhile, and if loading fails. */
-  #batchingIfLoaded(): Batching | undefined {
-    if (batchingModule !== undefined) this.#batching ??= new batchingModule.Batching(this.router, this.single);
-    else if (this.#openCalls > 1) loadBatching().catch(() => {});
-    return this.#batching;
+  /** Returns `undefined` if the token is invalid. */
+  #parse(text: unknown): Token | undefined {
+    if (text === this.#lastToken?.text) return this.#lastToken;
+    const [, clusterId, instance] = (typeof text === "string" && TOKEN.exec(text)) || [];
+    return this.#lastToken = clusterId === undefined ? undefined : { text, clusterId, instance: Number(instance) };
+  }
+
+  /**
+   * A query with the token of a command sees that command, and may miss later ones. So any node that has applied the
+   * command can answer it without asking its peers.
+   */
+  async #queryWithToken(
+    name: string,
+    text: string,
+    options: CallOptions,
+    { clusterId, instance }: Token,
+    isOnlyCall: boolean,
+  ): Promise<Found | string> {
+    const isForeign = (): boolean => (this.clusterId ?? clusterId) !== clusterId;
+    // Without `AT_LEAST`, the read is linearizable. That also lets the client find a cluster that has replaced its own.
+    const all = isForeign() ? options : { ...options, [AT_LEAST]: instance };
+    const found = await this.#queries.add(name, text, all, isOnlyCall);
+    if (found.outcome !== "value") return found.outcome === "refused" && isForeign() ? FOREIGN_TOKEN : found;
+    return (this.clusterId ?? "") === clusterId && found.nodeInstanceNumber > instance ? found : FOREIGN_TOKEN;
   }
 }

@@ -58,7 +58,7 @@ export abstract class ComposedCalls {
    * @throws {TypeError} If `change` returns neither a string nor `null`, or an option is unknown.
    */
   async update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
-    refuseUnknown("update", options, "key");
+    refuseUnknown("update", options, ["key"]);
     return await this.#compoundWrite(options, (options) => this.#updates.add(change, options));
   }
 

@@ -40,9 +40,7 @@ export async function createCluster(router: Router, options: CallOptions): Promi
       }
     } else {
       const { node, memory } = statuses[0]!;
-      const response = await router.exchange.ask(node, { operation: "create", memory: memory! }, {
-        timeoutMs: answerMs,
-      });
+      const response = await router.exchange.ask(node, { operation: "create", memory: memory! }, answerMs);
       hasAsked = true;
       if (response?.result === "refused") reason = response.reason;
     }
@@ -53,7 +51,7 @@ export async function createCluster(router: Router, options: CallOptions): Promi
 
 async function askAll(router: Router, timeoutMs: number): Promise<{ statuses: Status[]; silent: string[] }> {
   const { names } = router.nodes;
-  const ask = (name: string) => router.exchange.ask(name, { operation: "status", reach: true }, { timeoutMs });
+  const ask = (name: string) => router.exchange.ask(name, { operation: "status", reach: true }, timeoutMs);
   const responses = await Promise.all(names.map(ask));
   return {
     statuses: responses.filter((response) => response?.result === "status"),

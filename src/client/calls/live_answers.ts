@@ -6,8 +6,8 @@ import { tokenIn } from "../api/on_behalf.ts";
 import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { GetOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
-import { kindOf, nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
-import type { BestResponse, Verdict } from "../transport/failover.ts";
+import { kindOf, nodeTimeoutMs, refusedRead, type Verdict } from "../transport/answers.ts";
+import type { BestResponse } from "../transport/failover.ts";
 import { WATCH_MS } from "../transport/retry_timing.ts";
 import { LiveNode } from "./live_node.ts";
 
@@ -92,7 +92,7 @@ export class LiveAnswers {
     const timeoutMs = nodeTimeoutMs(DEFAULT_TIMEOUT_MS);
     const request = { operation: "get", key, local: false, timeoutMs, ...tokenIn(options) } as const;
     const nodes = options.node === undefined ? this.#node.candidates : [options.node];
-    return this.router.askWithinBudget(nodes, request, performance.now() + DEFAULT_TIMEOUT_MS, judge, options.signal);
+    return this.router.ask(nodes, request, performance.now() + DEFAULT_TIMEOUT_MS, judge, options);
   }
 
   async #poll(key: string, seen: AnswerCursor, options: Options): Promise<Found> {
@@ -124,9 +124,9 @@ export class LiveAnswers {
       const ask = (node: string): void => {
         if (asked.has(node)) return;
         asked.add(node);
-        // A node that passes its checks may still lack the room or the code for this query.
+        // A node that passes its checks may still lack the capacity or the code for this query.
         const nodes = node === options.declinedBy && options.node === undefined ? this.#node.candidates : [node];
-        this.router.askWithinBudget(nodes, request, untilMs, judge, end.signal).then(resolve, reject);
+        this.router.ask(nodes, request, untilMs, judge, { signal: end.signal }).then(resolve, reject);
       };
       if (options.node === undefined) this.#node.follow(ask, end.signal);
       else ask(options.node);

@@ -1,6 +1,6 @@
 import { type ClientResponse, LIVE_CHECK } from "../../protocol/requests.ts";
 import type { Router } from "../routing/router.ts";
-import type { Verdict } from "../transport/failover.ts";
+import type { Verdict } from "../transport/answers.ts";
 
 /** The pause between two checks. */
 const CHECK_MS = 2000;
@@ -29,7 +29,7 @@ export class LiveNode {
   }
 
   get #local(): string | undefined {
-    const { local } = this.router.exchange.options;
+    const { local } = this.router.exchange;
     return local?.isInTouch() ? local.name : undefined;
   }
 

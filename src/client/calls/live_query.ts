@@ -1,11 +1,11 @@
 // Live queries as streams. The client loads this module with the first of them.
-import { BRIEF_STATUS, type ClientResponse } from "../../protocol/requests.ts";
+import { BRIEF_STATUS } from "../../protocol/requests.ts";
 import { Call, isQuery } from "../../machine/run/call.ts";
 import { queryTooLong } from "../../store/limits.ts";
 import type { WatchOptions } from "../api/options.ts";
 import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
-import { kindOf } from "../transport/answers.ts";
+import { judgeStatus, kindOf } from "../transport/answers.ts";
 import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "./live_answers.ts";
 import { WATCH_MS } from "../transport/retry_timing.ts";
 
@@ -38,14 +38,12 @@ function failure(reason: string, details: Pick<WatchRefusedError, "kind" | "data
 export async function namesQuery(router: Router, key: string, options: WatchOptions): Promise<boolean> {
   if (!isQuery(key) || !new Call("query", key).isSingle) return false;
   const { node, signal } = options;
-  const judge = (value: ClientResponse) => ({ kind: "final", value }) as const;
-  let status: ClientResponse | undefined;
-  while (status === undefined && !signal?.aborted && !router.exchange.closed) {
+  let asked = null;
+  while (asked === null && !signal?.aborted && !router.exchange.closed) {
     const nodes = await router.candidates(node);
-    const untilMs = performance.now() + WATCH_MS;
-    status = (await router.ask(nodes, BRIEF_STATUS, untilMs, judge, signal))?.value;
+    asked = await router.ask(nodes, BRIEF_STATUS, performance.now() + WATCH_MS, judgeStatus, { signal });
   }
-  if (status?.result !== "status" || status.machine === undefined) return false;
+  if (asked?.value?.machine === undefined) return false;
   const found = await LiveAnswers.of(router).next(key, null, options);
   if (found?.outcome === "value") return true;
   // A token may have the right to the key, and none to queries.

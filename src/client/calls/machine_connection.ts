@@ -10,14 +10,13 @@ import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import { kindOf } from "../transport/answers.ts";
 import { callErrorOf } from "./call_error.ts";
 import { type CallSender, isBuiltIn } from "./call_sender.ts";
-import type { ConnectionOptions, MachineOptions, QueryOptions, TimerCalls } from "./connection.ts";
-import { timerCalls } from "./timer_calls.ts";
+import type { ConnectionOptions, ListedTimer, MachineOptions, QueryOptions, TimerCalls } from "./connection.ts";
 import { idempotencyOptions } from "./writes.ts";
 
 const CALL_OPTIONS = ["node", "timeoutMs", "version"];
 const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
 const QUERY_OPTIONS = [...CALL_OPTIONS, "atLeast"];
-const NO_OPTIONS: QueryOptions = {};
+const NO_OPTIONS: QueryOptions & { readonly idempotencyKey?: string | null } = {};
 const WRONG_COMMAND = { outcome: "not_chosen", cause: "refused", kind: "argument", node: null } as const;
 const WRONG_QUERY = { outcome: "refused", cause: "refused", kind: "argument" } as const;
 const NO_VERSION = "connect needs the version of the calls: " +
@@ -38,6 +37,10 @@ export class MachineConnection {
   readonly #version: number;
   readonly #batchesCommands: boolean;
   readonly #options: CallOptions;
+  /** The cluster and the instance of the latest command that has succeeded. */
+  #clusterId: string | undefined;
+  #instance = 0;
+  /** The same as a text, once that has been asked for. */
   #token: string | undefined;
 
   /** `definition` is absent if the caller has only the machine's type. */
@@ -53,24 +56,37 @@ export class MachineConnection {
     this.#definition = definition;
     this.#version = version;
     this.#batchesCommands = batchCommands ?? true;
-    refuseUnknown("connect", options, "version", "batchCommands");
+    refuseUnknown("connect", options, ["version", "batchCommands"]);
     this.#options = options;
   }
 
   get token(): string | undefined {
-    return this.#token;
+    return this.#clusterId === undefined ? undefined : this.#token ??= `${this.#clusterId}.${this.#instance}`;
   }
 
   readonly do = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
-    const { idempotencyKey, version = this.#version, ...own } = Object(given[1]);
+    const { idempotencyKey, version = this.#version } = given[1] as typeof NO_OPTIONS ?? NO_OPTIONS;
     const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
     if (reason !== null) throw callErrorOf(name, { ...WRONG_COMMAND, reason });
-    const options = { ...this.#options, ...own, ...idempotencyOptions(idempotencyKey ?? undefined) };
+    const own = withOwn(this.#options, given[1]);
+    const options = (idempotencyKey ?? null) === null ? own : { ...own, ...idempotencyOptions(idempotencyKey!) };
     const text = this.#encode("commands", name, given, version);
-    const outcome = await this.#sender.command(name, text, options, this.#batchesCommands);
+    let outcome;
+    this.#sender.openCalls++;
+    try {
+      outcome = await this.#sender.command(name, text, options, this.#batchesCommands);
+    } finally {
+      this.#sender.openCalls--;
+    }
     if (outcome.outcome === "unknown") throw callErrorOf(name, outcome);
     if (outcome.outcome === "not_chosen") throw callErrorOf(name, { ...outcome, kind: kindOf(outcome) });
-    this.#token = laterToken(this.#token, `${this.#sender.clusterId ?? ""}.${outcome.instanceNumber}`);
+    // Outcomes may arrive out of order. One of another cluster is later, because the client has moved there.
+    const { clusterId = "" } = this.#sender;
+    if (clusterId !== this.#clusterId || outcome.instanceNumber > this.#instance) {
+      this.#clusterId = clusterId;
+      this.#instance = outcome.instanceNumber;
+      this.#token = undefined;
+    }
     return fromJson(outcome.result ?? "null");
   };
 
@@ -79,7 +95,13 @@ export class MachineConnection {
     const reason = optionsError(given, QUERY_OPTIONS) ?? versionError(version);
     if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
     const key = this.#encode("queries", name, given, version);
-    const found = await this.#sender.query(name, key, withOwn(this.#options, given[1]), atLeast);
+    let found;
+    this.#sender.openCalls++;
+    try {
+      found = await this.#sender.query(name, key, withOwn(this.#options, given[1]), atLeast);
+    } finally {
+      this.#sender.openCalls--;
+    }
     if (typeof found === "string") throw callErrorOf(name, { ...WRONG_QUERY, reason: found });
     if (found.outcome !== "value") throw callErrorOf(name, { ...found, kind: kindOf(found) });
     return "answer" in found ? found.answer : fromJson(found.value ?? "null");
@@ -127,17 +149,10 @@ export class MachineConnection {
   }
 }
 
-/** Outcomes may arrive out of order. A token of another cluster is later, because the client has moved there. */
-function laterToken(known: string | undefined, token: string): string {
-  const [knownCluster, knownInstance] = known?.split(".") ?? [];
-  const [cluster, instance] = token.split(".");
-  return cluster === knownCluster && Number(knownInstance) > Number(instance) ? known! : token;
-}
-
-/** Most queries have no node or timeout of their own, and share the options of their connection. */
+/** Most calls have no node or timeout of their own, and share the options of their connection. */
 function withOwn(shared: CallOptions, given: unknown): CallOptions {
   if (!(typeof given === "object" && given !== null && ("node" in given || "timeoutMs" in given))) return shared;
-  const { version: _version, atLeast: _atLeast, ...own } = given as QueryOptions;
+  const { version: _version, atLeast: _atLeast, idempotencyKey: _key, ...own } = given as typeof NO_OPTIONS;
   return { ...shared, ...own };
 }
 
@@ -155,4 +170,39 @@ function optionsError(given: readonly unknown[], known: readonly string[]): stri
   }
   const unknown = Object.keys(options).find((name) => !known.includes(name));
   return unknown === undefined ? null : `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
+}
+
+type Call = (name: string, argument: object, options?: CallOptions) => Promise<unknown>;
+
+/** Implements `connection.timers` with the built-in calls of a machine. */
+function timerCalls(run: Call, ask: Call): TimerCalls {
+  return {
+    async list(selection = {}, options) {
+      const pages = await pagesOf<{ timers: ListedTimer[] }>(ask, ".timers", selection, options);
+      return pages.flatMap((page) => page.timers);
+    },
+    async cancel(selection, options) {
+      const pages = await pagesOf<{ cancelled: number }>(run, ".timers.cancel", keepUndefined(selection), options);
+      return pages.reduce((sum, page) => sum + page.cancelled, 0);
+    },
+    async retry(selection, options) {
+      type Page = Awaited<ReturnType<TimerCalls["retry"]>>;
+      const pages = await pagesOf<Page>(run, ".timers.retry", keepUndefined(selection), options);
+      const retried = pages.reduce((sum, page) => sum + page.retried, 0);
+      return { retried, skipped: pages.flatMap((page) => page.skipped ?? []) };
+    },
+  };
+}
+
+/** JSON would drop a field that is `undefined`, which selects more timers than were meant. A node refuses `null`. */
+function keepUndefined(selection: object = {}): object {
+  return Object.fromEntries(Object.entries(selection).map(([field, value]) => [field, value ?? null]));
+}
+
+async function pagesOf<Page>(call: Call, name: string, selection: object, options?: CallOptions): Promise<Page[]> {
+  const pages: (Page & { after?: string })[] = [];
+  do {
+    pages.push(await call(name, { ...selection, after: pages.at(-1)?.after }, options) as typeof pages[0]);
+  } while (pages.at(-1)!.after !== undefined);
+  return pages;
 }

@@ -1,10 +1,16 @@
 // Read-modify-write with compare-and-set retries.
 import { withTimeLeft } from "../api/on_behalf.ts";
-import { isRefusedByMachine } from "../transport/answers.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
-import { DEFAULT_TIMEOUT_MS, readOptions, type UpdateOptions } from "../api/options.ts";
-import type { UpdateOutcome } from "../api/outcomes.ts";
-import { type ValueCalls, withinOneCluster } from "./same_cluster.ts";
+import {
+  DEFAULT_TIMEOUT_MS,
+  type GetOptions,
+  type ProposeOptions,
+  readOptions,
+  type UpdateOptions,
+} from "../api/options.ts";
+import type { ProposeOutcome, UpdateOutcome } from "../api/outcomes.ts";
+import type { Claim, ClaimRead } from "../leases/claim.ts";
+import { OTHER_CLUSTER } from "./writes.ts";
 import { within } from "../../system/platform/within.ts";
 
 /** Fraction of the timeout after which retries stop. A later one could turn a definite `not_chosen` into `unknown`. */
@@ -12,6 +18,36 @@ const LAST_ATTEMPT = 0.75;
 
 /** Returns the new value for the old one. `null` stands for no value. */
 export type ValueChange = (old: string | null) => string | null | Promise<string | null>;
+
+export interface ValueCalls {
+  readonly clusterId?: string | undefined;
+  get(options: GetOptions): Promise<ClaimRead>;
+  propose(
+    value: string | null,
+    options: ProposeOptions & { readonly claim?: Claim | undefined },
+  ): Promise<ProposeOutcome>;
+}
+
+/**
+ * Fails writes that follow a read from an earlier cluster. A re-created cluster reuses instance numbers, so their
+ * condition could hold by chance.
+ */
+export function withinOneCluster(client: ValueCalls): ValueCalls {
+  let readFrom: string | undefined;
+  return {
+    async get(options) {
+      const found = await client.get(options);
+      if (found.outcome === "value") readFrom = client.clusterId;
+      return found;
+    },
+    async propose(value, options) {
+      if (readFrom !== undefined && readFrom !== client.clusterId) return OTHER_CLUSTER;
+      const outcome = await client.propose(value, options);
+      readFrom ??= client.clusterId;
+      return outcome;
+    },
+  };
+}
 
 /** Serializes one client's updates per key. Run concurrently, all but one would conflict in every round. */
 export class UpdateQueues {
@@ -44,7 +80,8 @@ async function update(
   while (true) {
     const old = await client.get(withTimeLeft(readOptions(options, timeoutMs), timeoutMs, leftMs()));
     if (old.outcome !== "value") {
-      const failure = notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
+      const isFinal = old.outcome === "refused" && old.cause === "refused";
+      const failure = notTried(`the value cannot be read: ${old.reason}`, isFinal ? "refused" : "busy");
       return { ...failure, ...("denied" in old && { denied: true }) };
     }
     const value = await change(old.value);

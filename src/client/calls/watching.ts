@@ -40,7 +40,7 @@ export async function* watchEvents(
       return judgeUpdates(response, from);
     };
     const ask = (request: Question, forMs: number) =>
-      router.ask(nodes.candidates(node), request, performance.now() + forMs, judge, signal);
+      router.ask(nodes.candidates(node), request, performance.now() + forMs, judge, { signal });
     let found = await ask(request, WATCH_MS);
     // One node has reported a gap, as after a refill. Ask again without waiting: the others may be silent only because
     // nothing changed.

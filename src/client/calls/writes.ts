@@ -1,17 +1,22 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
-import type { Update } from "../../store/entry.ts";
-import { BRIEF_STATUS, type ClientResponse, type StatusResult } from "../../protocol/requests.ts";
-import { idempotencyKeyError, stepsTooLarge, tooLarge } from "../../store/limits.ts";
+import { BRIEF_STATUS, type ClientResponse, type ProposeRequest, type StatusResult } from "../../protocol/requests.ts";
+import { idempotencyKeyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES, stepsTooLarge, tooLarge } from "../../store/limits.ts";
 import { isRenewal, type Step } from "../../store/steps.ts";
-import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "../transport/answers.ts";
-import type { Verdict } from "../transport/failover.ts";
-import { LARGE_BYTES, largeBytesOf, writeTimeoutMs } from "../transport/large_writes.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../api/options.ts";
 import { callTimeoutOf, tokenIn } from "../api/on_behalf.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
-import { OTHER_CLUSTER } from "./same_cluster.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
+import {
+  judgeOpened,
+  judgeProposed,
+  judgeStatus,
+  noAnswer,
+  nodeTimeoutMs,
+  type Verdict,
+} from "../transport/answers.ts";
+import type { BestResponse } from "../transport/failover.ts";
+import { largeBytesOf, writeTimeoutMs } from "../transport/large_writes.ts";
 
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
@@ -24,104 +29,152 @@ export const RESTORES: unique symbol = Symbol("restores");
 /** The option with further fields of a command's update. */
 export const COMMAND_FIELDS: unique symbol = Symbol("command fields");
 
-type CommandFields = Pick<Update, "idempotencyKey" | "batch">;
+/** The outcome of a write whose condition names an instance of an earlier cluster. */
+export const OTHER_CLUSTER: ProposeOutcome = {
+  outcome: "not_chosen",
+  reason: "the cluster was recovered or re-created since the value was read: read it again",
+  cause: "condition",
+  node: null,
+};
+
+type Update = Omit<ProposeRequest["update"], "session">;
+/** An update that has no session yet. */
+type Write = { -readonly [Field in keyof Update]: Update[Field] };
 
 /** Returns the options of `propose` for a command that may have an idempotency key. */
 export function idempotencyOptions(idempotencyKey: string | undefined): object {
   return idempotencyKey === undefined ? {} : { [COMMAND_FIELDS]: { idempotencyKey } };
 }
 
-/** Proposes one update in a session, so that it is applied only once however often it is sent. */
-export async function proposeUpdate(
+/** Proposes a value or a command, and repeats that while the state machine is unavailable. */
+export async function proposeValue(
   router: Router,
   value: string | null,
-  options: ProposeOptions,
-  steps?: readonly Step[],
-  quota?: number,
+  options: ProposeOptions & { readonly [COMMAND_FIELDS]?: Partial<Write> },
 ): Promise<ProposeOutcome> {
-  if (router.refuses(options)) return await notSent(router);
-  const { node, timeoutMs = writeTimeoutMs(steps ?? value), key, expect, expectInstance } = options;
+  const { timeoutMs = writeTimeoutMs(value), key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
-  const waitedMs = (): number => router.waitedMs(callTimeoutOf(options, timeoutMs), untilMs);
-  const { epoch } = router.tracker;
-  const nodes = await router.candidates(node);
-  const command = {
-    value,
-    ...(key !== undefined && { key }),
-    ...(expect !== undefined && { expect }),
-    ...(expectInstance !== undefined && { expectInstance }),
-    ...(steps && { steps }),
-    ...(RESTORES in options && { restores: true as const }),
-    ...(quota !== undefined && { quota }),
-    ...(COMMAND_FIELDS in options && options[COMMAND_FIELDS] as CommandFields),
-  };
-  const keyError = command.idempotencyKey === undefined ? null : idempotencyKeyError(command.idempotencyKey);
-  if (keyError !== null) {
-    return { outcome: "not_chosen", reason: keyError, cause: "refused", code: "argument", node: null };
+  const write: Write = { value };
+  if (key !== undefined) write.key = key;
+  if (expect !== undefined) write.expect = expect;
+  if (expectInstance !== undefined) write.expectInstance = expectInstance;
+  if (RESTORES in options) write.restores = true;
+  const { idempotencyKey } = Object.assign(write, options[COMMAND_FIELDS]);
+  const reason = idempotencyKey === undefined ? null : idempotencyKeyError(idempotencyKey);
+  if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", code: "argument", node: null };
+  const outcome = await proposeUpdate(router, write, options);
+  if (outcome.outcome !== "not_chosen" || outcome.code !== "unavailable") return outcome;
+  const attempt = (options: CallOptions) => proposeUpdate(router, write, options);
+  return await router.retryUnavailable<ProposeOutcome>(outcome, options, timeoutMs, untilMs, attempt);
+}
+
+export function proposeSteps(router: Router, steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome> {
+  return proposeUpdate(
+    router,
+    RESTORES in options ? { value: null, steps, restores: true } : { value: null, steps },
+    options,
+  );
+}
+
+export async function setQuota(router: Router, quota: number, options: CallOptions): Promise<ProposeOutcome> {
+  if (!Number.isInteger(quota) || quota < MIN_QUOTA_BYTES || quota > MAX_QUOTA_BYTES) {
+    throw new RangeError(
+      `the quota is ${quota}: use a whole number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`,
+    );
   }
-  const largeBytes = largeBytesOf(command);
-  const sizeError = steps ? stepsTooLarge(steps, largeBytes) : tooLarge(largeBytes);
+  return await proposeUpdate(router, { value: null, steps: [], quota }, options);
+}
+
+/**
+ * Proposes one update in a session, so that it is applied only once however often it is sent. If a session is idle, the
+ * request leaves before this returns.
+ */
+export async function proposeUpdate(router: Router, write: Write, options: CallOptions): Promise<ProposeOutcome> {
+  if (router.refuses(options)) return await notSent(router);
+  const { sessions, tracker, tracker: { epoch } } = router;
+  const { steps } = write;
+  const largeBytes = largeBytesOf(write);
+  const { node, timeoutMs = writeTimeoutMs(write, largeBytes) } = options;
+  let acquiredAtMs = performance.now();
+  const untilMs = acquiredAtMs + timeoutMs;
+  const nodes = node === undefined ? router.nodes.candidates() : await router.candidates(node);
+  const sizeError = largeBytes === 0 ? null : steps ? stepsTooLarge(steps, largeBytes) : tooLarge(largeBytes);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
-  if (!await router.sessions.acquire(timeoutMs)) {
+  if (!sessions.tryAcquire()) {
     const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
-    return { outcome: "not_chosen", reason, cause: "busy", node: null };
+    if (!await sessions.waitForSlot(timeoutMs)) return { outcome: "not_chosen", reason, cause: "busy", node: null };
+    acquiredAtMs = performance.now();
   }
-  const enteredMs = performance.now();
-  let session = router.sessions.next();
+  const withoutDecision = (answer: BestResponse<ProposeOutcome> | null): ProposeOutcome => {
+    const outcome = outcomeOf(
+      answer,
+      nodes,
+      router.waitedMs(callTimeoutOf(options, timeoutMs), untilMs),
+      MAY_BE_CHOSEN,
+    );
+    return outcome.outcome === "unknown" ? { ...outcome, reason: router.withAuthFailure(outcome.reason) } : outcome;
+  };
+  let session = sessions.next(acquiredAtMs);
   let isReusable = false;
   try {
     if (session === null) {
       const open = { operation: "open", ...(isRenewal(steps) && { renews: true }) } as const;
       const opened = await router.ask(nodes, open, untilMs, judgeOpened);
-      if (opened === null && router.isStopping) return await notSent(router);
-      if (opened === null) return timeoutOutcome(nodes, waitedMs(), MAY_BE_CHOSEN);
+      if (opened === null) return router.isStopping ? await notSent(router) : withoutDecision(null);
       const { value: tag, allRefused } = opened;
       // Unless all nodes have refused, report `busy`, because a node that has not answered may accept a retry.
       if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
-    // Find the master before sending a large update, because after a redirect it would cross the link a second time.
-    const mayBeRedirected = largeBytes >= LARGE_BYTES &&
-      ![router.lastWriter, router.exchange.options.local?.name].includes(nodes[0]);
-    const status = mayBeRedirected ? await firstStatus(router, nodes, untilMs) : null;
-    const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
-    if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
+    const mayBeRedirected = largeBytes > 0 && nodes[0] !== router.lastWriter &&
+      nodes[0] !== router.exchange.local?.name;
+    const order = mayBeRedirected ? await masterFirst(router, nodes, untilMs) : nodes;
+    if (epoch !== tracker.epoch && namesEarlierWrite(write)) return OTHER_CLUSTER;
     if (router.isStopping && router.exchange.closed) return await notSent(router);
-    const update: Update = { ...command, session };
     const request = {
       operation: "propose",
-      update,
+      update: { ...write, session },
       timeoutMs: nodeTimeoutMs(untilMs - performance.now()),
       ...tokenIn(options),
     } as const;
-    const first = status?.master ?? status?.node;
-    const order = first !== undefined && router.nodes.has(first) ? [...new Set([first, ...nodes])] : nodes;
-    const answer = await router.ask(order, request, untilMs, judgeProposed);
-    const outcome = outcomeOf(answer, nodes, waitedMs(), MAY_BE_CHOSEN);
+    const answer = await router.ask(order, request, untilMs, judgeProposed, { largeBytes });
+    const outcome = answer?.kind === "final" ? answer.value : withoutDecision(answer);
     if (outcome.outcome === "chosen") router.lastWriter = outcome.node;
     // Discard the session after "unknown" (it may have expired) and after overload (it may be permanently refused).
     isReusable = outcome.outcome === "chosen" ||
       (outcome.outcome === "not_chosen" && (outcome.cause !== "busy" || outcome.code === "unavailable"));
     return outcome;
   } finally {
-    router.sessions.release(isReusable ? session : null, performance.now() - enteredMs);
+    sessions.release(isReusable ? session : null, acquiredAtMs);
   }
+}
+
+function namesEarlierWrite({ expectInstance, steps = [] }: Write): boolean {
+  return expectInstance !== undefined || steps.some((step) => "ifRevision" in step && step.ifRevision);
+}
+
+/** Finds the master before a large update is sent, because after a redirect it would cross the link a second time. */
+async function masterFirst(router: Router, nodes: readonly string[], untilMs: number): Promise<readonly string[]> {
+  const status = (await router.ask(nodes, BRIEF_STATUS, untilMs, judgeStatus))?.value;
+  const first = status?.master ?? status?.node;
+  return first !== undefined && router.nodes.has(first) ? [...new Set([first, ...nodes])] : nodes;
+}
+
+/** A refusal is final only if every contacted node has refused. `caveat` says what may still happen otherwise. */
+function outcomeOf(
+  found: BestResponse<ProposeOutcome> | null,
+  nodes: readonly string[],
+  timeoutMs: number,
+  caveat: string,
+): ProposeOutcome {
+  if (found === null) return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${caveat}`, node: null };
+  if (found.kind !== "refusal" || found.allRefused || found.value.outcome === "chosen") return found.value;
+  const reason = `node ${found.node} refused: ${found.value.reason}; not every node answered, so ${caveat}`;
+  return { outcome: "unknown", reason, node: null };
 }
 
 async function notSent(router: Router): Promise<ProposeOutcome> {
   return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
-}
-
-async function firstStatus(
-  router: Router,
-  nodes: readonly string[],
-  untilMs: number,
-): Promise<(ClientResponse & StatusResult) | null> {
-  const found = await router.ask(nodes, BRIEF_STATUS, untilMs, (response) => ({
-    kind: "final",
-    value: response.result === "status" ? response : null,
-  }));
-  return found?.value ?? null;
 }
 
 export async function removeMember(
@@ -140,7 +193,7 @@ export async function removeMember(
     return { value: status, kind: hasQuorum ? "final" : "inconclusive" };
   };
   const asked = await router.ask(nodes, { operation: "status", reach: true }, untilMs, judge);
-  if (!asked?.value) return timeoutOutcome(nodes, timeoutMs, MAY_BE_REMOVED);
+  if (!asked?.value) return outcomeOf(null, nodes, timeoutMs, MAY_BE_REMOVED);
   const found = asked.value.members.find(({ name }) => name === member);
   if (found === undefined) {
     const names = asked.value.members.map(({ name }) => name).join(", ");

@@ -4,7 +4,7 @@ import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/status/health.ts";
 import type { Member } from "../../store/members.ts";
 import { isHeard, PING } from "../../protocol/requests.ts";
-import { routerOf } from "../calls/drain.ts";
+import { routerOf } from "../routing/router.ts";
 
 /** The status of a node; `null` if it does not answer. */
 export interface NodeReport {

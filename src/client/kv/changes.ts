@@ -1,11 +1,12 @@
 // The request for changes of the built-in store, and its answers.
-import type { ChangesResult, ClientResponse, GapResult } from "../../protocol/requests.ts";
+import type { ChangesResult, GapResult } from "../../protocol/requests.ts";
 import type { KeyChange } from "../../store/rows/changes.ts";
 import { compareKeys } from "../../common/key_order.ts";
 import { revisionOf } from "../../store/steps.ts";
-import { refusedRead } from "../transport/answers.ts";
-import type { Verdict } from "../transport/failover.ts";
-import type { CallOptions } from "../api/options.ts";
+import { read } from "../calls/reads.ts";
+import type { Router } from "../routing/router.ts";
+import { type Judge, refusedRead } from "../transport/answers.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { GetOutcome } from "../api/outcomes.ts";
 import { entryOf } from "./encoding.ts";
 import type { KvUpdate } from "./types.ts";
@@ -29,11 +30,21 @@ export type ChangesOutcome =
   | Omit<GapResult, "result"> & { readonly outcome: "gap" }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
+/** Implements `client.changes`. */
+export async function readChanges(router: Router, options: ChangesOptions): Promise<ChangesOutcome> {
+  const { key, prefix, after, waits, node, timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+  const question = { operation: "changes", key, prefix, after, timeoutMs: waits ? Math.ceil(timeoutMs) : 0 } as const;
+  if (!waits) return await read(router, question, changesJudge(), options, signal);
+  const nodes = await router.candidates(node);
+  const found = await router.ask(nodes, question, performance.now() + timeoutMs, changesJudge(), { signal });
+  return found?.value ?? { outcome: "unknown", reason: "nothing has changed, or no node has answered" };
+}
+
 /**
  * Returns a judge for one call. A gap is inconclusive, as another node's history may be longer; it keeps the lowest
  * `oldest` seen.
  */
-export function changesJudge(): (response: ClientResponse) => Verdict<ChangesOutcome> {
+function changesJudge(): Judge<ChangesOutcome> {
   const gap = { outcome: "gap" as const, oldest: Infinity };
   return (response) => {
     if (response.result === "gap") {

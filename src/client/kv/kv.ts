@@ -1,7 +1,10 @@
 import { BRIEF_STATUS, type ClientResponse } from "../../protocol/requests.ts";
-import type { KeyLeaseOptions } from "../../store/steps.ts";
-import { refusedRead } from "../transport/answers.ts";
-import type { Verdict } from "../transport/failover.ts";
+import type { KeyLeaseOptions, Step } from "../../store/steps.ts";
+import type { OutageMonitor } from "../calls/outages.ts";
+import { read } from "../calls/reads.ts";
+import { proposeSteps } from "../calls/writes.ts";
+import type { Router } from "../routing/router.ts";
+import { refusedRead, type Verdict } from "../transport/answers.ts";
 import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refusePrefix, refuseRevision, refuseUnknown } from "../api/options.ts";
 import type { GetOutcome, ReadFailure } from "../api/outcomes.ts";
@@ -13,7 +16,6 @@ import { LeaseLists } from "./lease_lists.ts";
 import { type Ask, Lists } from "./lists.ts";
 import { deleteInBatches, withoutStep } from "./prefix_deletion.ts";
 import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
-import type { Transport } from "./transport.ts";
 import { KvWatch } from "./watch.ts";
 import type * as Kv from "./types.ts";
 
@@ -21,6 +23,9 @@ import type * as Kv from "./types.ts";
 const FIRST_GRACE_MS = 250;
 
 const CONDITIONS = ["ifRevision", "ifValue", "ifExists", "ifLease"];
+const PUT_OPTIONS = ["ttlMs", "lease", "keepLease", "flags", ...CONDITIONS];
+const DELETE_OPTIONS = ["prefix", "atomic", ...CONDITIONS];
+const LEASE_SETTINGS = ["ttlMs", "behavior", "lockDelayMs", "endsWhenEmpty", "name", "note"];
 
 /**
  * The methods of `client.kv`.
@@ -202,17 +207,17 @@ export interface KvClient {
   ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void>;
 }
 
-export function createKvClient(transport: Transport): KvClient {
+export function createKvClient(router: Router, outages: OutageMonitor, changes: ChangeSource["changes"]): KvClient {
   let hasSeenCluster = false;
-  const isBootstrapped = () => hasSeenCluster || transport.tracker.id !== undefined;
+  const isBootstrapped = () => hasSeenCluster || router.tracker.id !== undefined;
   const source: ChangeSource = {
-    changes: (options) => transport.changes(options),
+    changes,
     get clusterId() {
-      return transport.tracker.epoch;
+      return router.tracker.epoch;
     },
   };
   const ask: Ask = (request, options, judge) =>
-    onceBootstrapped(options, (options) => transport.ask(request(options.timeoutMs), options, judge));
+    onceBootstrapped(options, (timed) => read(router, request(timed.timeoutMs), judge, timed, options.signal));
   const lists = new Lists(ask, source);
   const leases = new LeaseLists(lists);
 
@@ -221,7 +226,7 @@ export function createKvClient(transport: Transport): KvClient {
    * would then be unknown if another node is down.
    */
   async function onceBootstrapped<T>(
-    options: Kv.KvReadOptions,
+    options: Kv.KvReadOptions & { readonly signal?: AbortSignal },
     call: (options: { readonly timeoutMs: number }) => Promise<T>,
   ): Promise<T | ReadFailure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
@@ -231,15 +236,12 @@ export function createKvClient(transport: Transport): KvClient {
     // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes
     // get their turn.
     for (let graceMs = FIRST_GRACE_MS; !isBootstrapped(); graceMs = Math.min(2 * graceMs, leftMs / 2)) {
-      const failure = await transport.ask(
-        BRIEF_STATUS,
-        withTimeLeft(options, timeoutMs, leftMs),
-        (response) => {
-          const verdict = judgeJoined(response);
-          const isBusy = verdict.value?.outcome === "refused" && verdict.value.cause === "busy";
-          return isBusy && !options.local ? { ...verdict, graceMs } : verdict;
-        },
-      );
+      const judge = (response: ClientResponse) => {
+        const verdict = judgeJoined(response);
+        const isBusy = verdict.value?.outcome === "refused" && verdict.value.cause === "busy";
+        return isBusy && !options.local ? { ...verdict, graceMs } : verdict;
+      };
+      const failure = await read(router, BRIEF_STATUS, judge, withTimeLeft(options, timeoutMs, leftMs), options.signal);
       if (failure === null) hasSeenCluster = true;
       else if (failure.outcome === "unknown" || failure.cause !== "busy" || options.local) return failure;
       // The client's own node is stopping.
@@ -251,26 +253,25 @@ export function createKvClient(transport: Transport): KvClient {
     return await call(withTimeLeft({ ...options, [COMPLETES]: true }, timeoutMs, leftMs));
   }
 
-  async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
-    refuseUnknown("kv.txn", options);
-    const encoded = steps.map(withoutUndefined).map((step) =>
-      step.op === "set" ? { ...step, ...encodeValue(step.value) } : step
+  function propose(steps: readonly Step[], options: CallOptions): Promise<Kv.KvWriteOutcome> {
+    const outcome = isBootstrapped() ? proposeSteps(router, steps, options) : proposeFirst(steps, options);
+    return outcome as Promise<Kv.KvWriteOutcome>;
+  }
+
+  async function proposeFirst(steps: readonly Step[], options: CallOptions): Promise<object> {
+    const outcome = await router.compoundWrite(
+      { ...options, timeoutMs: options.timeoutMs ?? writeTimeoutMs(steps) },
+      (timed) => onceBootstrapped(timed, (timed) => proposeSteps(router, steps, timed)),
     );
-    const { timeoutMs = writeTimeoutMs(encoded) } = options;
-    const propose = (options: CallOptions) => transport.propose(encoded, options);
-    const timed = { ...options, timeoutMs };
-    const outcome =
-      await (isBootstrapped()
-        ? propose(timed)
-        : transport.compoundWrite(timed, (timed) => onceBootstrapped(timed, propose)));
-    if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
-    return { node: null, ...outcome } as Kv.KvWriteOutcome;
+    return outcome.outcome === "refused"
+      ? { ...outcome, outcome: "not_chosen", node: null }
+      : { node: null, ...outcome };
   }
 
   /** Runs a transaction whose steps the caller has not written, so a failure does not name one. */
   async function write(method: string, steps: Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
     refuseUnknown(method, options);
-    return withoutStep(await txn(steps, options));
+    return withoutStep(await propose(steps.map(encodeStep), options));
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {
@@ -285,23 +286,26 @@ export function createKvClient(transport: Transport): KvClient {
     if (from !== undefined && !(Number.isSafeInteger(from) && from >= 0)) {
       throw new RangeError(`from is ${from}: use a revision, or 0 to begin with the existing keys`);
     }
-    return transport.outages.limitWatch(options, (options) => {
-      const watch = new KvWatch(transport, lists, key, options);
+    return outages.limitWatch(options, (options) => {
+      const watch = new KvWatch(router, source, lists, key, options);
       return from === undefined ? watch.states() : watch.updates(from);
     });
   }
 
   const kv: KvClient = {
-    txn,
+    async txn(steps, options = {}) {
+      refuseUnknown("kv.txn", options);
+      return await propose(steps.map(encodeStep), options);
+    },
     async put(key, value, options = {}) {
-      refuseUnknown("kv.put", options, "ttlMs", "lease", "keepLease", "flags", ...CONDITIONS);
-      const [call, { ttlMs, ...fields }] = split(options);
+      refuseUnknown("kv.put", options, PUT_OPTIONS);
+      const { node: _node, timeoutMs: _timeoutMs, ttlMs, ...fields } = options;
       const step = { ...fields, op: "set", key, value } as const;
-      if (ttlMs === undefined) return await write("kv.put", [step], call);
+      if (ttlMs === undefined) return withoutStep(await propose([encodeStep(step)], options));
       if (fields.lease !== undefined || fields.keepLease) {
         throw new TypeError("use only one of ttlMs, lease and keepLease");
       }
-      return await withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], call);
+      return await withNewLease({ ttlMs, endsWhenEmpty: true }, (lease) => [{ ...step, lease }], split(options)[0]);
     },
     async get(key, options = {}) {
       refusePrefix("kv.get", options);
@@ -314,7 +318,7 @@ export function createKvClient(transport: Transport): KvClient {
     list: (prefix = "", options = {}) => lists.list(prefix, options),
     pages: (prefix = "", options = {}) => lists.pages(prefix, options),
     async delete(key, options = {}) {
-      refuseUnknown("kv.delete", options, "prefix", "atomic", ...CONDITIONS);
+      refuseUnknown("kv.delete", options, DELETE_OPTIONS);
       if (options.prefix && !key) {
         throw new TypeError(
           "the prefix is empty, which would delete every key: if you mean that, use a step of kv.txn",
@@ -330,7 +334,7 @@ export function createKvClient(transport: Transport): KvClient {
     },
     watch: watch as KvClient["watch"],
     async grant(settings, options) {
-      refuseUnknown("kv.grant", settings ?? {}, "ttlMs", "behavior", "lockDelayMs", "endsWhenEmpty", "name", "note");
+      refuseUnknown("kv.grant", settings ?? {}, LEASE_SETTINGS);
       return await withNewLease(settings, () => [], options);
     },
     renew: (lease, options) => write("kv.renew", [{ op: "renew", lease }], options),
@@ -339,6 +343,11 @@ export function createKvClient(transport: Transport): KvClient {
     leasePages: (options = {}) => leases.pages(options),
   };
   return kv;
+}
+
+function encodeStep(given: Kv.KvStep): Step {
+  const step = withoutUndefined(given);
+  return (step.op === "set" && typeof step.value !== "string" ? { ...step, ...encodeValue(step.value) } : step) as Step;
 }
 
 /** Separates the options of the call from the fields of the step. */

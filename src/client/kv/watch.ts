@@ -5,7 +5,7 @@ import { pause } from "../transport/call_timers.ts";
 import { BUSY_PAUSE_MS, WATCH_MS } from "../transport/retry_timing.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
 import { gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
-import type { Transport } from "./transport.ts";
+import type { Router } from "../routing/router.ts";
 import type { Lists } from "./lists.ts";
 import { difference, Mirror } from "./mirror.ts";
 import type * as Kv from "./types.ts";
@@ -24,7 +24,8 @@ export class KvWatch {
   #revision = 0;
 
   constructor(
-    private readonly transport: Transport,
+    private readonly router: Router,
+    private readonly source: ChangeSource,
     private readonly lists: Lists,
     private readonly key: string,
     { node, signal, prefix = false }: Kv.KvWatchOptions,
@@ -120,7 +121,7 @@ export class KvWatch {
     const mirror = await this.#retry(() => this.#readKeys());
     // Make sure that the cluster is surveyed, because the first node to answer may be left over from an earlier
     // cluster.
-    if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
+    if (!this.router.tracker.hasSurveyed) this.router.tracker.doubt();
     return mirror;
   }
 
@@ -160,27 +161,27 @@ export class KvWatch {
   }
 
   async #gapError(after: number, why: string, oldest: number | null = null): Promise<WatchGapError> {
-    oldest ??= await oldestRevision(this.transport, { ...this.#call, key: this.key, prefix: this.#prefix });
+    oldest ??= await oldestRevision(this.source, { ...this.#call, key: this.key, prefix: this.#prefix });
     this.#checkOpen();
     return new WatchGapError(gapText(after, why, oldest, "Watch from revision 0 to get the current keys"));
   }
 
   #checkOpen(): void {
-    if (this.#call.signal?.aborted || this.transport.isClosed()) throw new WatchEnded();
+    if (this.#call.signal?.aborted || this.router.exchange.closed) throw new WatchEnded();
   }
 
   /**
    * Call this before the read that gives the position, so that the cursor notices a cluster that is replaced meanwhile.
    */
   #newCursor(): ChangeCursor {
-    const { transport, key } = this;
-    const source: ChangeSource = {
-      changes: (options) => transport.changes(options).then((found) => (this.#checkOpen(), found)),
+    const { source, key } = this;
+    const checked: ChangeSource = {
+      changes: (options) => source.changes(options).then((found) => (this.#checkOpen(), found)),
       get clusterId() {
-        return transport.tracker.epoch;
+        return source.clusterId;
       },
     };
-    return new ChangeCursor(source, { key, prefix: this.#prefix }, 0);
+    return new ChangeCursor(checked, { key, prefix: this.#prefix }, 0);
   }
 
   async #retry<T>(read: () => Promise<T | ReadFailure>): Promise<T> {

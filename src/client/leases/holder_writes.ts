@@ -5,7 +5,8 @@ import { toBase64 } from "../kv/encoding.ts";
 import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
-import { OTHER_CLUSTER, type ValueCalls } from "../calls/same_cluster.ts";
+import type { ValueCalls } from "../calls/update.ts";
+import { OTHER_CLUSTER } from "../calls/writes.ts";
 import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor, JOB_RECORD, keyLeaseOf } from "./claim.ts";
 
 const MAX_LAST_READS = 1000;

@@ -1,11 +1,10 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
 import { platform } from "../../system/platform/platform.ts";
 import { excerptOf, MAX_KEY_UNITS } from "../../store/limits.ts";
-import { isRefusedByMachine } from "../transport/answers.ts";
 import { COMPLETES } from "../api/on_behalf.ts";
 import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { WatchEvent } from "../api/outcomes.ts";
-import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
+import { type ValueCalls, withinOneCluster } from "../calls/update.ts";
 import { within } from "../../system/platform/within.ts";
 import { foreignContent } from "./claim.ts";
 import { Deadline } from "./clock.ts";
@@ -156,7 +155,7 @@ export class Term {
   async #poll(): Promise<void> {
     const found = await this.#calls.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
-    if (found.outcome === "refused" && (found.denied || isRefusedByMachine(found))) return this.abandon(found.reason);
+    if (found.outcome === "refused" && (found.denied || found.cause === "refused")) return this.abandon(found.reason);
     const foreign = foreignContent(found, "service");
     if (foreign !== null) return this.abandon(`its key holds ${foreign}; use another key, or delete this one`);
     if (found.outcome !== "value") {

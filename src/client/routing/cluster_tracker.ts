@@ -4,7 +4,8 @@ import type { NodeAddress } from "../../system/net/addresses.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { type ClientResponse, hasQuorum, type StatusResult } from "../../protocol/requests.ts";
 import { platform } from "../../system/platform/platform.ts";
-import type { BestResponse, Verdict } from "../transport/failover.ts";
+import type { Judge, Verdict } from "../transport/answers.ts";
+import type { BestResponse } from "../transport/failover.ts";
 import type { NodeList } from "./node_list.ts";
 
 /**
@@ -20,10 +21,7 @@ export interface TrackerOptions {
   /** Returns the currently configured addresses. */
   readonly locate: (() => Readonly<Record<string, NodeAddress>>) | undefined;
   /** Asks nodes for their status, including which peers they reach. */
-  readonly ask: <T>(
-    nodes: readonly string[],
-    judge: (response: ClientResponse) => Verdict<T>,
-  ) => Promise<BestResponse<T> | null>;
+  readonly ask: <T>(nodes: readonly string[], judge: Judge<T>) => Promise<BestResponse<T> | null>;
   /** Whether any call is waiting for an answer. */
   readonly isWaiting: () => boolean;
   /** Called when another cluster has taken the place of the known one. */

@@ -8,6 +8,8 @@ export class NodeList {
   preferred: string;
   /** The addresses of each node: from the configuration, and from the last node that reported it. */
   #addresses: Map<string, readonly string[]>;
+  /** The last result of `candidates`. */
+  #order: readonly string[] = [];
 
   constructor(configured: Readonly<Record<string, NodeAddress>>) {
     this.#addresses = new Map(Object.entries(configured).map(([name, address]) => [name, [writeAddress(address)]]));
@@ -33,6 +35,7 @@ export class NodeList {
 
   /** Replaces some names with others, for a client that needs no addresses. */
   replace(old: readonly string[], names: readonly string[]): void {
+    this.#order = [];
     for (const name of old) this.#addresses.delete(name);
     for (const name of names) if (!this.has(name)) this.#addresses.set(name, []);
   }
@@ -45,12 +48,13 @@ export class NodeList {
 
   /** Returns the nodes to ask, in order: only the given one, or all. Throws a `ConfigurationError` if it is unknown. */
   candidates(name?: string): readonly string[] {
-    const { names } = this;
-    if (name === undefined) {
-      const first = Math.max(names.indexOf(this.preferred), 0);
-      return first === 0 ? names : [...names.slice(first), ...names.slice(0, first)];
+    if (name !== undefined) {
+      if (this.has(name)) return [name];
+      throw unknownNode(name, this.names, "");
     }
-    if (this.has(name)) return [name];
-    throw unknownNode(name, names, "");
+    if (this.#order[0] === this.preferred && this.#order.length === this.#addresses.size) return this.#order;
+    const { names } = this;
+    const first = Math.max(names.indexOf(this.preferred), 0);
+    return this.#order = [...names.slice(first), ...names.slice(0, first)];
   }
 }

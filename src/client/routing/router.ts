@@ -1,25 +1,30 @@
-import { BRIEF_STATUS, type ClientResponse, isLiveCheck, type StatusResult } from "../../protocol/requests.ts";
+import {
+  BRIEF_STATUS,
+  type ClientResponse,
+  isLiveCheck,
+  type RedirectedResult,
+  type StatusResult,
+} from "../../protocol/requests.ts";
 import { resolveAddress } from "../../system/net/addresses.ts";
 import { lazySocket, openSocket } from "../../system/net/datagram_socket.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { randomClientName } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
-import { ConfigurationError } from "../../system/platform/errors.ts";
-import { codeOf, localAddress } from "../transport/answers.ts";
+import { BEFORE_RETRY, COMPLETES, ON_PAUSE, ROUTER, withTimeLeft } from "../api/on_behalf.ts";
+import { type CallOptions, type ClientOptions, DEFAULT_TIMEOUT_MS, type UrlOptions } from "../api/options.ts";
+import type { OutcomeCode } from "../api/outcomes.ts";
+import { type Judge, localAddress, type Verdict } from "../transport/answers.ts";
 import { pause } from "../transport/call_timers.ts";
-import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
-import { Exchange, type Question } from "../transport/exchange.ts";
-import { askWithFailover, type BestResponse, type Verdict } from "../transport/failover.ts";
+import { Exchange, type Pending, type Question, type Transport } from "../transport/exchange.ts";
+import { type BestResponse, Failover, type FailoverListener, type FailoverOptions } from "../transport/failover.ts";
 import { LongTask } from "../transport/long_task.ts";
+import { isLongPoll } from "../transport/retry_timing.ts";
+import { SocketTransport } from "../transport/socket_transport.ts";
+import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
 import { NodeList } from "./node_list.ts";
-import type { ClientOptions, UrlOptions } from "../api/options.ts";
-import { BEFORE_RETRY, COMPLETES, ON_PAUSE } from "../api/on_behalf.ts";
-import type { GetOutcome, OutcomeCode, ProposeOutcome } from "../api/outcomes.ts";
-import { isLiveQuery, isLongPoll } from "../transport/retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
-import { SocketLink } from "../transport/socket_link.ts";
-import type { Link, Pending } from "../transport/link.ts";
-import { sleep } from "../../system/platform/steady_timers.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
@@ -27,22 +32,27 @@ const DISCOVERY_MS = 1000;
  * How long another node that has answered is preferred to the local one. Each return to a slow node delays some calls.
  */
 const AWAY_MS = 2000;
-/** A node renews its budget for large answers this often. */
-const BUDGET_MS = 50;
 /** The backoff of a call that is `unavailable`. */
 const FIRST_PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1000;
 /** The share of the timeout that is left for the last attempt. A timeout would make a definite refusal `unknown`. */
 const RESERVE_SHARE = 1 / 5;
-/** Further calls are refused at once, so that they cannot use up the HTTP service's room for other requests. */
+/** Further calls are refused at once, so that they cannot crowd out the HTTP service's other requests. */
 const MAX_PAUSED = 256;
 /** Without this delay, a caller that retries in a loop would keep the event loop from finishing the other calls. */
 const STOPPED_PAUSE_MS = 10;
+/** How long `drain` waits for reads. One that is cut off can safely be refused, and without a quorum none ends. */
+const DRAIN_READS_MS = 250;
+const DRAIN_POLL_MS = 4;
 const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { ...BRIEF_STATUS, reach: true };
 
+export function routerOf(client: { readonly [ROUTER]: unknown }): Router {
+  return client[ROUTER] as Router;
+}
+
 /** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
-export class Router {
+export class Router implements FailoverListener {
   readonly exchange: Exchange;
   readonly tracker: ClusterTracker;
   /** Discarded when the cluster is replaced. */
@@ -66,10 +76,10 @@ export class Router {
   }
 
   static async #atUrls(options: UrlOptions): Promise<Router> {
-    const { Endpoints, HttpLink } = await import("../transport/https/http_link.ts");
+    const { Endpoints, HttpTransport } = await import("../transport/https/http_transport.ts");
     const list = new NodeList({});
     const endpoints = await Endpoints.open(options, list);
-    return new Router(list, {}, (exchange) => new HttpLink(exchange, endpoints));
+    return new Router(list, {}, (exchange) => new HttpTransport(exchange, endpoints));
   }
 
   static async #atNodes(options: ClientOptions): Promise<Router> {
@@ -91,27 +101,25 @@ export class Router {
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(hostname ? [{ hostname }] : addresses);
     const socket = (hostname ? lazySocket : openSocket)({ hostname: book.from, port: 0 });
-    const linkOf = (exchange: Exchange) => new SocketLink(exchange, { ...exchange.options, socket, cluster, security });
-    return new Router(list, options, linkOf);
+    return new Router(list, options, (exchange) => new SocketTransport(exchange, socket, cluster, security));
   }
 
   constructor(
     readonly nodes: NodeList,
     { locate, localNode }: Pick<ClientOptions, "locate" | "localNode">,
-    connect: (exchange: Exchange) => Link,
+    connect: (exchange: Exchange) => Transport,
   ) {
     this.tracker = new ClusterTracker({
       nodes,
       locate,
-      ask: (nodes, judge) =>
-        askWithFailover(this.exchange, SURVEY, { nodes, timeoutMs: SURVEY_MS, redirected: () => {} }, judge),
-      isWaiting: () => this.exchange.isWaiting,
+      ask: (nodes, judge) => new Failover(this.exchange, nodes, SURVEY, performance.now() + SURVEY_MS, judge).run(),
+      isWaiting: () => this.exchange.pending.size > 0,
       replaced: () => {
         this.sessions.clear();
         this.exchange.endClusterRequests();
       },
     });
-    this.exchange = new Exchange({ book: nodes.book, local: localNode, tracker: this.tracker }, connect);
+    this.exchange = new Exchange(nodes.book, this.tracker, localNode, connect);
   }
 
   close(): void {
@@ -119,9 +127,24 @@ export class Router {
     this.exchange.close();
   }
 
-  /** Whether a write is in progress, or a call waits to be repeated. */
-  get isBusy(): boolean {
-    return this.sessions.hasOutstanding || this.#compoundWrites > 0 || this.#pausedCalls > 0;
+  /**
+   * Refuses new calls, and waits for those in progress, before the local node stops. A write with the default timeout
+   * gets all of its time.
+   */
+  async drain(): Promise<void> {
+    this.isStopping = true;
+    const beganMs = performance.now();
+    const isRead = ({ request, isLongPoll }: Pending) =>
+      !isLongPoll && !(request.operation === "status" && request.reach);
+    const limitMs = (): number => {
+      if (this.sessions.hasOutstanding || this.#compoundWrites > 0 || this.#pausedCalls > 0) return DEFAULT_TIMEOUT_MS;
+      return [...this.exchange.pending.values()].some(isRead) ? DRAIN_READS_MS : 0;
+    };
+    // A call that has just begun shows only after some microtasks. The polls count too, as a test may stop the clock.
+    let polls = 0;
+    do await sleep(DRAIN_POLL_MS, true); while (
+      Math.max(performance.now() - beganMs, DRAIN_POLL_MS * polls++) < limitMs()
+    );
   }
 
   /** Whether a request with these options comes too late, because the local node stops. */
@@ -131,7 +154,7 @@ export class Router {
 
   /** Runs a write of several requests. Once it has begun, a stopping node waits for all of them. */
   compoundWrite<Options extends object, T>(options: Options, write: (options: Options) => Promise<T>): Promise<T> {
-    if (this.isStopping || this.exchange.options.local === undefined) return write(options);
+    if (this.isStopping || this.exchange.local === undefined) return write(options);
     const outcome = write({ ...options, [COMPLETES]: true });
     this.#compoundWrites++;
     return outcome.finally(() => this.#compoundWrites--);
@@ -140,7 +163,7 @@ export class Router {
   /** Returns the details of the refusal for a call that has had no effect, because the local node stops. */
   async stopRefusal(): Promise<{ reason: string; cause: "busy"; code: OutcomeCode }> {
     await sleep(STOPPED_PAUSE_MS, true);
-    const reason = `node ${this.exchange.options.local?.name} is shutting down: try again at another node`;
+    const reason = `node ${this.exchange.local?.name} is shutting down: try again at another node`;
     return { reason, cause: "busy", code: "unavailable" };
   }
 
@@ -164,68 +187,50 @@ export class Router {
     return response;
   }
 
-  /** Asks the nodes with failover. The one that gives a final response is asked first next time. */
-  async ask<T>(
+  /** Asks the nodes with failover. Returns `null` if none responds in time. */
+  ask<T>(
     nodes: readonly string[],
-    request: Question,
+    question: Question,
     untilMs: number,
-    judge: (response: ClientResponse) => Verdict<T>,
-    signal?: AbortSignal,
+    judge: Judge<T>,
+    options?: FailoverOptions,
   ): Promise<BestResponse<T> | null> {
-    const ask = (request: Question, untilMs: number, signal?: AbortSignal) =>
-      askWithFailover(this.exchange, request, {
-        nodes,
-        timeoutMs: untilMs - performance.now(),
-        redirected: ({ master, address }) => this.nodes.learn(master, address),
-        ...(signal && { signal }),
-      }, judge);
-    const found =
-      await (this.#task === null || signal ? ask(request, untilMs, signal) : this.#task.ask(request, untilMs, ask));
+    if (this.#task === null || options?.signal) {
+      return new Failover(this.exchange, nodes, question, untilMs, judge, options, this).run();
+    }
+    return this.#task.ask(
+      question,
+      untilMs,
+      (question, untilMs, signal) =>
+        new Failover(this.exchange, nodes, question, untilMs, judge, { ...options, signal }, this).run(),
+    );
+  }
+
+  redirected({ master, address }: RedirectedResult): void {
+    this.nodes.learn(master, address);
+  }
+
+  /** The node that has given a final response is asked first next time. */
+  ended(question: Question, askedFirst: string | undefined, best: BestResponse<unknown> | null): void {
+    const isPoll = isLongPoll(question);
     // Live queries stay with a node that is slower than the others.
-    const isLive = isLiveCheck(request) || isLiveQuery(request);
-    if (found?.kind === "final" && !isLive && this.nodes.has(found.node)) {
-      this.nodes.preferred = this.#nextChoice(found.node, nodes[0]);
-    }
-    if (!isLongPoll(request) && found?.node !== nodes[0]) this.tracker.doubt();
+    const isLive = isPoll ? question.operation === "get" : isLiveCheck(question);
+    if (best?.kind === "final" && !isLive && this.nodes.has(best.node)) this.#prefer(best.node, askedFirst);
+    if (!isPoll && best?.node !== askedFirst) this.tracker.doubt();
     else this.tracker.refresh();
-    return found;
   }
 
   /**
-   * Repeats a read that the nodes have throttled, while time remains. A few values of 1 MB are enough to use up a
-   * node's budget.
+   * Repeats a call whose `outcome` is `unavailable`, because the state machine awaits a deploy, a migration or an
+   * index. Each attempt of a command is refused in the chain, so the next one cannot apply it twice.
    */
-  async askWithinBudget<T>(
-    nodes: readonly string[],
-    request: Question,
-    untilMs: number,
-    judge: (response: ClientResponse) => Verdict<T>,
-    signal?: AbortSignal,
-  ): Promise<BestResponse<T> | null> {
-    while (true) {
-      let isThrottled = false;
-      const found = await this.ask(nodes, request, untilMs, (response) => {
-        if (codeOf(response) !== "over_budget") return judge(response);
-        isThrottled = true;
-        // Wait only briefly for the other nodes: they may be down, and this one will soon have budget again.
-        return { ...judge(response), graceMs: 2 * BUDGET_MS };
-      }, signal);
-      if (!isThrottled || found?.kind !== "refusal" || untilMs - performance.now() < 4 * BUDGET_MS) return found;
-      await pause(BUDGET_MS * (1 + Math.random()));
-    }
-  }
-
-  /**
-   * Repeats a call of the state machine while it awaits a deploy, a migration or an index. Each attempt of a command is
-   * refused in the chain, so the next one cannot apply it twice.
-   */
-  async rideOut<T extends Readonly<{ outcome: string; code?: OutcomeCode; node?: string | null }>>(
+  async retryUnavailable<T extends Readonly<{ outcome: string; code?: OutcomeCode; node?: string | null }>>(
+    outcome: T,
+    options: CallOptions & { readonly [ON_PAUSE]?: () => void; readonly [BEFORE_RETRY]?: () => void },
     timeoutMs: number,
-    attempt: (timeoutMs: number) => Promise<T>,
-    options: object & { readonly [ON_PAUSE]?: () => void; readonly [BEFORE_RETRY]?: () => void } = {},
+    untilMs: number,
+    attempt: (options: CallOptions) => Promise<T>,
   ): Promise<T> {
-    const untilMs = performance.now() + timeoutMs;
-    let outcome = await attempt(timeoutMs);
     for (let pauseMs = FIRST_PAUSE_MS; outcome.code === "unavailable"; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
       const spareMs = untilMs - performance.now() - RESERVE_SHARE * timeoutMs;
       if (spareMs < FIRST_PAUSE_MS || this.#pausedCalls >= MAX_PAUSED || this.isStopping) break;
@@ -235,7 +240,7 @@ export class Router {
       this.#pausedCalls--;
       if (this.exchange.closed || performance.now() >= untilMs) break;
       options[BEFORE_RETRY]?.();
-      const next = await attempt(untilMs - performance.now());
+      const next = await attempt(withTimeLeft(options, timeoutMs, untilMs - performance.now()));
       // The retries themselves can fill the client's queue, and that must not hide their reason.
       if (next.outcome !== "not_chosen" || next.node !== null) outcome = next;
     }
@@ -252,14 +257,13 @@ export class Router {
     if (!this.nodes.has(name)) this.nodes.learn(name, address);
     const copies: Pending[] = [];
     signal.addEventListener("abort", () => copies[0]?.finish(null));
-    return this.exchange.ask(name, request, { timeoutMs, copies, isRelayed: true });
+    return this.exchange.ask(name, request, timeoutMs, { copies, isRelayed: true });
   }
 
   /** Appends a recent authentication failure to the reason of an unknown outcome. */
-  withAuthFailure<T extends GetOutcome | ProposeOutcome>(result: T): T {
-    if (result.outcome !== "unknown") return result;
-    const [failure] = this.nodes.names.flatMap((node) => this.exchange.link.authFailureOf(node) ?? []);
-    return failure === undefined ? result : { ...result, reason: `${result.reason}; ${failure.text}` };
+  withAuthFailure(reason: string): string {
+    const [failure] = this.nodes.names.flatMap((node) => this.exchange.remote.authFailureOf?.(node) ?? []);
+    return failure === undefined ? reason : `${reason}; ${failure.text}`;
   }
 
   /**
@@ -271,15 +275,13 @@ export class Router {
     return timeoutMs + 100 * Math.round(overtimeMs / 100);
   }
 
-  /**
-   * Returns the node to ask first from now on: the one that has answered, unless it is time to return to the local
-   * node.
-   */
-  #nextChoice(answered: string, askedFirst: string | undefined): string {
-    const { local } = this.exchange.options;
-    if (local === undefined || answered === local.name) return answered;
+  /** Prefers the node that has answered, unless it is time to return to the local node. */
+  #prefer(answered: string, askedFirst: string | undefined): void {
+    const { local } = this.exchange;
+    this.nodes.preferred = answered;
+    if (local === undefined || answered === local.name) return;
     const nowMs = performance.now();
     if (askedFirst === local.name) this.#returnAtMs = nowMs + AWAY_MS;
-    return nowMs >= this.#returnAtMs && local.isInTouch() ? local.name : answered;
+    if (nowMs >= this.#returnAtMs && local.isInTouch()) this.nodes.preferred = local.name;
   }
 }

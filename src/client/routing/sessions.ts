@@ -21,13 +21,16 @@ export class SessionPool {
     return this.#outstanding > 0;
   }
 
-  /** Waits for an in-flight slot, which the caller must `release`. Returns `false` on timeout. */
-  async acquire(timeoutMs: number): Promise<boolean> {
-    if (this.#outstanding < MAX_OUTSTANDING) {
-      this.#outstanding++;
-      return true;
-    }
-    return await new Promise((resolve) => {
+  /** Takes an in-flight slot if one is free. The caller must `release` it. */
+  tryAcquire(): boolean {
+    if (this.#outstanding >= MAX_OUTSTANDING) return false;
+    this.#outstanding++;
+    return true;
+  }
+
+  /** Waits until another update passes its slot on. Returns `false` on timeout. */
+  waitForSlot(timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
       const finish = (granted: boolean) => {
         stopTimer();
         this.#waiting.delete(finish);
@@ -39,9 +42,9 @@ export class SessionPool {
   }
 
   /** Takes an idle session and increments its sequence number; `null` if a new session is needed. */
-  next(): SessionTag | null {
+  next(nowMs: number): SessionTag | null {
     const session = this.#idle.pop();
-    if (session !== undefined && performance.now() - session.usedAtMs <= MAX_IDLE_MS) {
+    if (session !== undefined && nowMs - session.usedAtMs <= MAX_IDLE_MS) {
       const [openedAt, id, sequence] = session.tag;
       return [openedAt, id, sequence + 1];
     }
@@ -55,11 +58,12 @@ export class SessionPool {
   }
 
   /** Frees a slot, and returns the session to the pool unless `tag` is `null`. */
-  release(tag: SessionTag | null, tookMs: number): void {
-    if (tag !== null) this.#idle.push({ tag, usedAtMs: performance.now() });
+  release(tag: SessionTag | null, acquiredAtMs: number): void {
+    const nowMs = performance.now();
+    if (tag !== null) this.#idle.push({ tag, usedAtMs: nowMs });
     for (const [finish, { untilMs, timeoutMs }] of this.#waiting) {
       // An update sent just before its deadline would end as unknown. Failing it here gives a definite "not chosen".
-      const hasTime = untilMs - performance.now() > Math.min(Math.max(3 * tookMs, timeoutMs / 5), timeoutMs / 2);
+      const hasTime = untilMs - nowMs > Math.min(Math.max(3 * (nowMs - acquiredAtMs), timeoutMs / 5), timeoutMs / 2);
       finish(hasTime);
       if (hasTime) return;
     }

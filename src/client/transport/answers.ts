@@ -1,10 +1,15 @@
 // Converts node responses and timeouts into client outcomes.
-import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../protocol/requests.ts";
+import type {
+  ClientResponse,
+  ExplainedResult,
+  OpenedResult,
+  StatusResult,
+  UpdatesResult,
+} from "../../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
 import type { ReplyCode } from "../../protocol/responses.ts";
 import { tryParse } from "../../common/json.ts";
 import { isRefusalCode, kindOfCode } from "../../store/refusals.ts";
-import { isDenial } from "./link.ts";
 import type {
   FailureKind,
   GetOutcome,
@@ -13,7 +18,6 @@ import type {
   ReadFailure,
   RefusalCause,
 } from "../api/outcomes.ts";
-import type { BestResponse, Verdict } from "./failover.ts";
 
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
@@ -24,6 +28,21 @@ const MAX_ANSWER_MARGIN_MS = 100;
  */
 const THROWN_GRACE_MS = 200;
 
+/** An interpreted response. */
+export interface Verdict<T> {
+  readonly value: T;
+  /** `final` ends the call. After `inconclusive` or `refusal`, another node may know more or accept the request. */
+  readonly kind: "final" | "inconclusive" | "refusal";
+  /** Whether the other nodes would refuse for the same reason. */
+  readonly isClusterWide?: boolean;
+  /** How much longer to wait for a better response. By default, a refusal sets no limit. */
+  readonly graceMs?: number;
+}
+
+export type Judge<T> = (response: ClientResponse) => Verdict<T>;
+
+type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
+
 export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
   const { node } = response;
   if (response.result !== "proposed") {
@@ -32,9 +51,11 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
   }
   const { outcome, instanceNumber, text, revision, replaced, deletedCount, failedStep, failure } = response;
   if (outcome === "chosen" && instanceNumber !== null) {
-    const version = { ...(revision !== undefined && { revision }), ...(replaced && { replaced }) };
-    const count = deletedCount !== undefined && { deletedCount };
-    return { kind: "final", value: { outcome, instanceNumber, result: text, node, ...version, ...count } };
+    const value: { -readonly [Field in keyof Chosen]: Chosen[Field] } = { outcome, instanceNumber, result: text, node };
+    if (revision !== undefined) value.revision = revision;
+    if (replaced) value.replaced = replaced;
+    if (deletedCount !== undefined) value.deletedCount = deletedCount;
+    return { kind: "final", value };
   }
   if (outcome === "not_chosen") {
     const reason = text ?? "the state machine has refused it";
@@ -64,7 +85,7 @@ function permanentCause(response: ClientResponse): { cause: "refused"; unsupport
 
 function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknown } | null {
   if ("data" in response) return { data: tryParse(response.data!) };
-  // The link passes this cause on only if it could not ask again over TCP.
+  // The transport passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
   const code = codeOf(response);
   if (code === "binary_value" || code === "other_cluster_name" || code === "unavailable") return { code };
@@ -82,6 +103,13 @@ export function kindOf(failure: NotChosen | ReadFailure): FailureKind {
   if (cause === "too_large") return hasRun ? "bug" : "argument";
   if (cause === "refused" || cause === "condition") return hasRun ? "refusal" : "bug";
   return "unavailable";
+}
+
+/**
+ * Returns whether the token was refused. A transport reports that only if no copy of an update can still be applied.
+ */
+export function isDenial(response: ClientResponse): boolean {
+  return response.result === "refused" && response.cause === "denied";
 }
 
 export function codeOf(response: ClientResponse): ReplyCode | undefined {
@@ -113,6 +141,11 @@ export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcom
   return { kind: "refusal", value, isClusterWide: value.unsupported === true, ...grace };
 }
 
+/** Takes the first response, and returns it if it is a status. */
+export function judgeStatus(response: ClientResponse): Verdict<(ClientResponse & StatusResult) | null> {
+  return { kind: "final", value: response.result === "status" ? response : null };
+}
+
 export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
   if (response.result !== "value") return refusedRead(response);
   const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
@@ -123,11 +156,6 @@ export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
 export function judgeValueAtLeast(response: ClientResponse): Verdict<GetOutcome> {
   const verdict = judgeValue(response);
   return response.result === "refused" && response.code === "machine" ? { ...verdict, kind: "final" } : verdict;
-}
-
-/** Returns whether the state machine rejected a read, in which case retrying is pointless. */
-export function isRefusedByMachine(found: GetOutcome): boolean {
-  return found.outcome === "refused" && found.cause === "refused";
 }
 
 /**
@@ -161,24 +189,6 @@ function reasonOf(response: ClientResponse): string {
 /** Formats the reason for a timeout. */
 export function noAnswer(nodes: readonly string[], timeoutMs: number): string {
   return `no answer from ${nodes.toSorted().join(", ")} in ${Math.round(timeoutMs) / 1000} s`;
-}
-
-/** Returns a proposal's outcome. A refusal is final only if every contacted node refused. */
-export function outcomeOf(
-  found: BestResponse<ProposeOutcome> | null,
-  nodes: readonly string[],
-  timeoutMs: number,
-  caveat: string,
-): ProposeOutcome {
-  if (found === null) return timeoutOutcome(nodes, timeoutMs, caveat);
-  if (found.kind !== "refusal" || found.allRefused || found.value.outcome === "chosen") return found.value;
-  const reason = `node ${found.node} refused: ${found.value.reason}; not every node answered, so ${caveat}`;
-  return { outcome: "unknown", reason, node: null };
-}
-
-/** The outcome when no node responds. `caveat` says what may still happen. */
-export function timeoutOutcome(nodes: readonly string[], timeoutMs: number, caveat: string): ProposeOutcome {
-  return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${caveat}`, node: null };
 }
 
 /** Returns how long the node may try: a little less than the client waits. */

@@ -1,5 +1,4 @@
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
-import type { Pending } from "./link.ts";
 import { Call, isQuery } from "../../machine/run/call.ts";
 
 /**
@@ -11,7 +10,7 @@ export const WATCH_MS = 30_000;
 /** The pause before a call of the store asks a starting cluster or a busy node again. */
 export const BUSY_PAUSE_MS = 100;
 
-const MIN_RETRY_MS = 50;
+export const MIN_RETRY_MS = 50;
 /** Cap on the exponential backoff, unless the measured latency is higher. */
 const MAX_RETRY_MS = 500;
 /** Consecutive late responses that reset the latency estimate. Fewer are attributed to packet loss. */
@@ -51,13 +50,9 @@ export function isLongPoll(
   return operation === "watch" || (operation === "changes" && timeoutMs !== 0);
 }
 
-export function isLiveQuery(request: Parameters<typeof isLongPoll>[0]): boolean {
-  return request.operation === "get" && isLongPoll(request);
-}
-
-/** Returns the name of the query that a request runs, unless it is a long poll. */
+/** Returns the name of the query that a request runs, if any. */
 export function queryNameOf(request: ClientRequest): string | undefined {
-  if (request.operation !== "get" || isLongPoll(request)) return undefined;
+  if (request.operation !== "get") return undefined;
   if (request.batch !== undefined) return ".batch";
   return isQuery(request.key ?? "") ? new Call("query", request.key!).name : undefined;
 }
@@ -99,6 +94,7 @@ class Estimate {
   }
 }
 
+type OpenRequest = Readonly<{ node: string; query: string | undefined; beganMs: number }>;
 type Estimates = Partial<Record<Work, Estimate>>;
 
 /** Derives retransmission and failover delays from each node's measured latency. */
@@ -116,13 +112,14 @@ export class RetryTiming {
 
   /** Records a latency sample. `tookMs` is measured from the first transmission. */
   answered(node: string, work: Work, response: ClientResponse, tookMs: number, wasResent: boolean): void {
+    const { result } = response;
     this.#timedOut.delete(node);
     if (work === "nothing") this.#pingedAtMs.set(node, performance.now());
     // Long polls and timeouts do not measure latency.
-    if (["updates", "changes", "gap"].includes(response.result)) return;
-    if (response.result === "proposed" && response.outcome === "unknown") return;
-    if (response.result === "status" && response.peers.some(({ answers }) => answers === false)) return;
-    const done = response.result === "redirected" || response.result === "refused" ? "nothing" : work;
+    if (result === "updates" || result === "changes" || result === "gap") return;
+    if (result === "proposed" && response.outcome === "unknown") return;
+    if (result === "status" && response.peers.some(({ answers }) => answers === false)) return;
+    const done = result === "redirected" || result === "refused" ? "nothing" : work;
     const estimates = this.#latest = this.#byNode.get(node) ?? {};
     this.#byNode.set(node, estimates);
     if (estimates[done] === undefined) estimates[done] = new Estimate(tookMs, wasResent);
@@ -137,14 +134,14 @@ export class RetryTiming {
   queryAnswered(node: string, name: string, tookMs: number): void {
     this.#queriedAtMs.set(node, performance.now());
     if (this.#peakMs.size > MAX_QUERY_NAMES) this.#peakMs.clear();
-    this.#peakMs.set(name, Math.max(tookMs, PEAK_DECAY * (this.peakMsOf(name) ?? 0)));
+    this.#peakMs.set(name, Math.max(tookMs, PEAK_DECAY * (this.#peakMs.get(name) ?? 0)));
   }
 
   /**
    * Returns how much longer a query may be merely slow. A node that runs one is as silent as a dead one, so only
    * earlier answers can tell. Ask again after that time, because the answers from a queue keep raising the peak.
    */
-  patienceMs({ node, query, beganMs, deadlineMs }: Pending, before: "retry" | "failover"): number {
+  patienceMs({ node, query, beganMs }: OpenRequest, deadlineMs: number, before: "retry" | "failover"): number {
     if (query === undefined || this.#timedOut.has(node)) return 0;
     const isAlive = before === "failover" && (this.#pingedAtMs.get(node) ?? -Infinity) > beganMs;
     const peakMs = this.peakMsOf(query);

@@ -1,5 +1,5 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { drain } from "../../client/calls/drain.ts";
+import { routerOf } from "../../client/routing/router.ts";
 import { lacksIpv6 } from "../../system/net/addresses.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
 import { connectionMemory, isIntact, surplusMemory } from "./node_view.ts";
@@ -69,7 +69,7 @@ export class HttpService {
    */
   close(): Promise<void> {
     return this.#router.close(() =>
-      Promise.all([this.#server?.close(() => drain(this.client)), this.#metricsServer?.close()])
+      Promise.all([this.#server?.close(() => routerOf(this.client).drain()), this.#metricsServer?.close()])
     );
   }
 

@@ -1,6 +1,6 @@
 // `/queries/NAME?after=ETAG`: a long poll for a changed answer.
 import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "../../client/calls/live_answers.ts";
-import { routerOf } from "../../client/calls/drain.ts";
+import { routerOf } from "../../client/routing/router.ts";
 import type { Access } from "./access/access.ts";
 import { originalTag, type Requester, RequestError } from "./requests.ts";
 import { type HttpResponse, notModified, text, TRY_AGAIN } from "./responses.ts";

@@ -1,6 +1,5 @@
 // Workers with the real client and servers, in virtual time, which would not wait for these modules.
 import "../../../src/client/actions/work.ts";
-import "../../../src/client/batching/batching.ts";
 import "../../../src/client/calls/live_query.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { Post } from "../../machine/actions/post.ts";

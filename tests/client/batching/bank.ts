@@ -1,11 +1,8 @@
 // A machine whose calls have every kind of outcome, and a way to see the requests that a client sends.
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { routerOf } from "../../../src/client/calls/drain.ts";
-import { loadBatching } from "../../../src/client/calls/call_sender.ts";
+import { observeResponses } from "../../torture/responses.ts";
+import { routerOf } from "../../../src/client/routing/router.ts";
 import { collection, machine, Refusal } from "../../../src/machine/machine.ts";
-
-// Virtual time would not wait for this.
-await loadBatching();
 
 const ROWS = Array.from({ length: 30 }, (_, id) => ({ id, tags: [`tag ${id}`], note: null }));
 const cycle = (): unknown => {
@@ -108,14 +105,10 @@ export function requestSizes(client: PaxosClient): number[] {
 
 /** Returns a list that gets the node and the kind of read of each later answer to the client's queries. */
 export function answerSources(client: PaxosClient): string[] {
-  const { exchange } = routerOf(client);
-  const ask = exchange.ask.bind(exchange);
   const sources: string[] = [];
-  exchange.ask = async (...given) => {
-    const response = await ask(...given);
-    if (response?.result === "value") sources.push(`${response.node} ${response.read}`);
-    return response;
-  };
+  observeResponses(routerOf(client), (_question, response) => {
+    if (response.result === "value") sources.push(`${response.node} ${response.read}`);
+  });
   return sources;
 }
 

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "../../assert.ts";
 import { answerSources, Bank, requestSizes, tokenOf } from "./bank.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { routerOf } from "../../../src/client/calls/drain.ts";
+import { routerOf } from "../../../src/client/routing/router.ts";
 import { maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { settled } from "../outcomes.ts";
@@ -73,9 +73,9 @@ siteTest("the refusal of a query with a token asks no other node", async (_, cli
   const bank = client.connect(Bank);
   const atLeast = await tokenOf(client);
   const { exchange } = routerOf(client);
-  const ask = exchange.ask.bind(exchange);
+  const start = exchange.start.bind(exchange);
   const asked: string[] = [];
-  exchange.ask = (node, question, options) => (asked.push(question.operation), ask(node, question, options));
+  exchange.start = (node, question, caller) => (asked.push(question.operation), start(node, question, caller));
   assertEquals((await settled(bank.ask("balance", "secret", { atLeast }))).kind, "refusal");
   assertEquals(asked.filter((operation) => operation === "get").length, 1);
 });
@@ -84,10 +84,10 @@ siteTest("a batch that takes over half of the timeout still answers its queries"
   const bank = client.connect(Bank, { timeoutMs: 120 });
   await times(4, () => bank.ask("all"));
   const { exchange } = routerOf(client);
-  const ask = exchange.ask.bind(exchange);
-  exchange.ask = async (node, question, options) => {
-    await site.sleep(Math.min(70, options.timeoutMs));
-    return options.timeoutMs > 70 ? await ask(node, question, options) : null;
+  const start = exchange.start.bind(exchange);
+  exchange.start = async (node, question, caller) => {
+    await site.sleep(Math.min(70, caller.deadlineMs - performance.now()));
+    start(node, question, caller);
   };
   sizes.length = 0;
   assertEquals(await times(4, (at) => bank.ask("balance", `${at}`)), [0, 0, 0, 0]);

@@ -4,7 +4,7 @@ import { batchCommand } from "../../../src/machine/run/call.ts";
 import { COMMAND_FIELDS } from "../../../src/client/calls/writes.ts";
 import { HttpCluster } from "../../server/http/service.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
-import { routerOf } from "../../../src/client/calls/drain.ts";
+import { routerOf } from "../../../src/client/routing/router.ts";
 import { settled } from "../outcomes.ts";
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "../../server/http/access.ts";
@@ -41,9 +41,7 @@ systemTest("over HTTP, each call of a turn needs its own right", async () => {
   const live = { operation: "get", local: true, timeoutMs: 1000, after: { ranAt: [0, 0], hash: 0 } };
   for (const key of ['["all"]', undefined]) {
     const question = { ...live, ...(key && { key }), batch: ['["balance","a"]'] } as never;
-    const response = await routerOf(client).exchange.ask(routerOf(client).nodes.candidates()[0]!, question, {
-      timeoutMs: 2000,
-    });
+    const response = await routerOf(client).exchange.ask(routerOf(client).nodes.candidates()[0]!, question, 2000);
     assertEquals(response?.result, "refused");
   }
 

@@ -18,8 +18,7 @@ interface Scene {
 /** The cluster starts with version 1. */
 function clientTest(name: string, options: ClusterOptions, run: (scene: Scene) => Promise<void> | void): void {
   Deno.test(name, async () => {
-    // Virtual time would run on while the client loaded these.
-    await import("../../../src/client/batching/batching.ts");
+    // Virtual time would run on while the client loaded this.
     await import("../../../src/client/calls/live_query.ts");
     const cluster = new DeployCluster(Wallet1, options);
     using runtime = new VirtualClient(cluster, () => 1);

@@ -1,6 +1,6 @@
 // Long-running clients against real servers in virtual time.
 import { LeaseError, PaxosClient, type WatchEvent, WatchRefusedError } from "../../../src/client/client.ts";
-import { withinOneCluster } from "../../../src/client/calls/same_cluster.ts";
+import { withinOneCluster } from "../../../src/client/calls/update.ts";
 import { MAX_SKIP_TO } from "../../../src/protocol/instance_numbers.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { CLUSTER, Site } from "../../operator/site.ts";

@@ -179,13 +179,13 @@ longTest("the storms find a check that needs no quorum", async () => {
 });
 
 longTest("the storms find a poll that does not say how far its client has got", async () => {
-  const { ask } = Exchange.prototype;
-  function forgetPosition(this: Exchange, ...[node, question, options]: Parameters<typeof ask>) {
+  const { start } = Exchange.prototype;
+  function forgetPosition(this: Exchange, ...[node, question, caller]: Parameters<typeof start>) {
     if (question.operation === "get" && question.after) {
       question = { ...question, after: { ...question.after, ranAt: [0, 0] } };
     }
-    return ask.call(this, node, question, options);
+    start.call(this, node, question, caller);
   }
-  const plant = ({ scheduler }: QuerySite) => scheduler.replace(Exchange.prototype, { ask: forgetPosition });
+  const plant = ({ scheduler }: QuerySite) => scheduler.replace(Exchange.prototype, { start: forgetPosition });
   await assertRejects(() => storms(plant), Error, "went back in time");
 });

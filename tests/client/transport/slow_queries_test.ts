@@ -1,5 +1,5 @@
 // A client repeats a query only if it seems lost. Real servers, in virtual time.
-import { Transmitter } from "../../../src/client/transport/transmitter.ts";
+import { SocketTransport } from "../../../src/client/transport/socket_transport.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { type Cost, QuerySite, Tally } from "../query_site.ts";
@@ -60,12 +60,12 @@ siteTest("answers that would overflow the socket's buffer together come over TCP
     Promise.all(Array.from({ length: count }, () => ask("page", { length: 5000 }, { node: "A" })));
   for (const count of [1, 20]) await pages(count);
   await site.sleep(100);
-  const { answered } = Transmitter.prototype;
+  const { learnRoute } = SocketTransport.prototype;
   let datagrams = 0;
-  site.scheduler.replace(Transmitter.prototype, {
-    answered(this: Transmitter, ...[pending, bytes, from, isConnected]: Parameters<typeof answered>) {
+  site.scheduler.replace(SocketTransport.prototype, {
+    learnRoute(this: SocketTransport, ...[pending, from, isConnected, isLarge]: Parameters<typeof learnRoute>) {
       if (!isConnected) datagrams++;
-      answered.call(this, pending, bytes, from, isConnected);
+      learnRoute.call(this, pending, from, isConnected, isLarge);
     },
   });
   site.runs = [];

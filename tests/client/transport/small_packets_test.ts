@@ -1,4 +1,4 @@
-import { routerOf } from "../../../src/client/calls/drain.ts";
+import { routerOf } from "../../../src/client/routing/router.ts";
 import { PACKET_BYTES } from "../../../src/node/flow/link.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";

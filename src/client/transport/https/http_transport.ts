@@ -1,13 +1,10 @@
 import type { ClientResult } from "../../../protocol/requests.ts";
 import type { AuthFailure } from "../../../system/security/auth_failures.ts";
 import { HOLD_MS } from "../../../protocol/wire/relay.ts";
-import type { Exchange } from "../exchange.ts";
+import type { Exchange, Pending, Transport } from "../exchange.ts";
 import { largeBytesOf, slowWriteMs } from "../large_writes.ts";
-import { isLongPoll } from "../retry_timing.ts";
-import { type Link, type Pending, withClusterId } from "../link.ts";
 import { type Endpoint, Endpoints, isAboutRequest } from "./endpoints.ts";
 import type { Failure } from "./poster.ts";
-import { Lane } from "./lane.ts";
 
 export { Endpoints };
 
@@ -24,6 +21,9 @@ const LINGER_MS = 250;
  */
 const MIN_TOKEN_TRIES = 4;
 const TOKEN_RETRY_MS = 50;
+/** The maximum number of open requests for one node. More connections would cost more in handshakes than they gain. */
+const MAX_ACTIVE = 32;
+const RECENT_ANSWER_MS = 250;
 
 /** The HTTP requests that carry one `Pending`. */
 interface Delivery {
@@ -41,7 +41,8 @@ interface Delivery {
  * Reaches the nodes through `POST /rpc`. A failed HTTP request counts as a lost datagram, unless it was refused for
  * good.
  */
-export class HttpLink implements Link {
+export class HttpTransport implements Transport {
+  readonly isReliable = true;
   readonly #deliveries = new Map<Pending, Delivery>();
   readonly #lanes = new Map<string, Lane>();
   readonly #open = new Set<AbortController>();
@@ -55,15 +56,14 @@ export class HttpLink implements Link {
   }
 
   send(pending: Pending): void {
-    pending.sent++;
     const nowMs = performance.now();
     const delivery = this.#deliveries.get(pending) ?? { open: new Set(), tried: [], dueMs: 0, arrivesUntilMs: 0 };
     this.#deliveries.set(pending, delivery);
     if (delivery.isQueued || (delivery.open.size > 0 && nowMs < delivery.dueMs)) return;
-    if (pending.copies.some((copy) => this.#isProgressing(copy))) return;
+    if (pending.caller.copies.some((copy) => this.#isProgressing(copy))) return;
     // A repetition must not wait in line behind requests that are stuck like the first.
-    delivery.isQueued = delivery.open.size === 0 && !isLongPoll(pending.request);
-    const post = () => this.#post(pending, delivery).catch(pending.fail);
+    delivery.isQueued = delivery.open.size === 0 && !pending.isLongPoll;
+    const post = () => this.#post(pending, delivery).catch((error) => pending.caller.failed(error));
     if (delivery.isQueued) this.#laneOf(pending.node).run(post);
     else post();
   }
@@ -72,7 +72,7 @@ export class HttpLink implements Link {
     const open = this.#deliveries.get(pending)?.open;
     this.#deliveries.delete(pending);
     if (!open?.size || this.exchange.closed) return;
-    const lingerMs = isLongPoll(pending.request) ? STALL_MS : LINGER_MS;
+    const lingerMs = pending.isLongPoll ? STALL_MS : LINGER_MS;
     this.exchange.timers.start(lingerMs, () => open.forEach((request) => request.abort()));
   }
 
@@ -84,6 +84,11 @@ export class HttpLink implements Link {
   close(): void {
     for (const request of this.#open) request.abort();
     this.endpoints.close();
+  }
+
+  #resend(pending: Pending): void {
+    pending.sent++;
+    this.send(pending);
   }
 
   #laneOf(node: string): Lane {
@@ -102,23 +107,21 @@ export class HttpLink implements Link {
 
   async #post(pending: Pending, delivery: Delivery): Promise<void> {
     delivery.isQueued = false;
-    if (!this.#deliveries.has(pending)) return;
+    if (!pending.isOpen) return;
     const { exchange, endpoints } = this;
-    const { node, request } = pending;
+    const { node, request, isLongPoll } = pending;
     const endpoint = endpoints.choose(node, delivery.tried);
     const cancel = new AbortController();
     const beganMs = performance.now();
-    const usualMs = "update" in request ? slowWriteMs(largeBytesOf(request.update)) : isLongPoll(request) ? HOLD_MS : 0;
+    const usualMs = "update" in request ? slowWriteMs(largeBytesOf(request.update)) : isLongPoll ? HOLD_MS : 0;
     const patienceMs = STALL_MS * 2 ** delivery.open.size;
     const begin = (): string | null => {
-      if (!this.#deliveries.has(pending)) return null;
+      if (!pending.isOpen) return null;
       this.#countCopies(pending, 1);
       delivery.dueMs = performance.now() + usualMs + patienceMs;
       // Limit a long poll to the time that its call has left. Otherwise it would have to be cancelled, which costs the
       // connection.
-      const leftMs = Math.max(Math.ceil(pending.deadlineMs - performance.now()), 1);
-      const limit = isLongPoll(request) && "timeoutMs" in request && { timeoutMs: Math.min(request.timeoutMs, leftMs) };
-      return JSON.stringify({ ...withClusterId(pending, exchange.options), ...limit });
+      return JSON.stringify(pending.message(Math.max(Math.ceil(pending.caller.deadlineMs - performance.now()), 1)));
     };
     delivery.dueMs = beganMs + patienceMs;
     delivery.tried.push(endpoint);
@@ -128,7 +131,7 @@ export class HttpLink implements Link {
     const result = await endpoints.post(endpoint, {
       node: endpoints.urls.includes(node) ? null : node,
       begin,
-      isLongPoll: isLongPoll(request),
+      isLongPoll,
       // If the connection of the stalled copy is dead, those that have been idle since probably are too.
       maxIdleMs: delivery.open.size > 1 ? STALL_MS : undefined,
       signal: cancel.signal,
@@ -139,7 +142,7 @@ export class HttpLink implements Link {
     delivery.arrivesUntilMs = 0;
     pending.isPosted = delivery.open.size > 0;
     if ("via" in result) this.#laneOf(node).answered();
-    if (!this.#deliveries.has(pending)) return;
+    if (!pending.isOpen) return;
     if ("kind" in result) {
       // Count this copy as not applied only if any node would refuse it, because a proxy may have repeated it on
       // another node.
@@ -148,13 +151,13 @@ export class HttpLink implements Link {
         (result.kind === "unauthorized" && delivery.tried.length >= Math.max(endpoints.urls.length, MIN_TOKEN_TRIES));
       if (isFinal) pending.finish({ ...this.#refusal(pending, result), requestId: request.requestId, node });
       else if (result.kind === "unauthorized") {
-        exchange.timers.start(TOKEN_RETRY_MS, () => this.#deliveries.has(pending) && this.send(pending));
+        exchange.timers.start(TOKEN_RETRY_MS, () => pending.isOpen && this.#resend(pending));
       }
     } else if (result.response !== null) {
-      if (exchange.accepts(pending, result.response)) pending.finish(result.response);
-    } else if (isLongPoll(request) && performance.now() - beganMs > STALL_MS) {
+      if (pending.accepts(result.response)) pending.finish(result.response);
+    } else if (isLongPoll && performance.now() - beganMs > STALL_MS) {
       delivery.tried = [];
-      this.send(pending);
+      this.#resend(pending);
     }
   }
 
@@ -174,5 +177,31 @@ export class HttpLink implements Link {
     const count = (this.#liveCopies.get(request.update) ?? 0) + change;
     this.#liveCopies.set(request.update, count);
     return count;
+  }
+}
+
+/**
+ * Limits the open requests for one node. Each node has its own lane, so that a silent one cannot block the failover.
+ */
+class Lane {
+  #active = 0;
+  #answeredAtMs = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  /** Whether the node has answered just now, in which case the queued requests need no failover. */
+  get hasJustAnswered(): boolean {
+    return performance.now() - this.#answeredAtMs < RECENT_ANSWER_MS;
+  }
+
+  async run<T>(request: () => Promise<T>): Promise<T> {
+    if (++this.#active > MAX_ACTIVE) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    const result = await request();
+    this.#active--;
+    this.#waiting.shift()?.();
+    return result;
+  }
+
+  answered(): void {
+    this.#answeredAtMs = performance.now();
   }
 }

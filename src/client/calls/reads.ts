@@ -1,0 +1,114 @@
+// The requests that read: a value or a query, the store's keys and changes, and the quota.
+import { BRIEF_STATUS } from "../../protocol/requests.ts";
+import { AT_LEAST, callTimeoutOf, tokenIn } from "../api/on_behalf.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, type GetOptions } from "../api/options.ts";
+import type { GetOutcome, QuotaOutcome, ReadFailure } from "../api/outcomes.ts";
+import type { Router } from "../routing/router.ts";
+import {
+  type Judge,
+  judgeValue,
+  judgeValueAtLeast,
+  noAnswer,
+  nodeTimeoutMs,
+  refusedRead,
+} from "../transport/answers.ts";
+import type { Question } from "../transport/exchange.ts";
+
+/** The latest round of status requests of each client. Its slow reads share it. */
+const rounds = new WeakMap<Router, { untilMs: number; asked: Set<string>; running: Set<string> }>();
+
+/** Asks the nodes until one gives a final answer. The outcome is unknown if none answers in time. */
+export async function read<T>(
+  router: Router,
+  question: Question,
+  judge: Judge<T>,
+  options: CallOptions,
+  signal?: AbortSignal,
+): Promise<T | ReadFailure> {
+  if (router.refuses(options)) return { outcome: "refused", ...await router.stopRefusal() };
+  const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const untilMs = performance.now() + timeoutMs;
+  const nodes = node === undefined ? router.nodes.candidates() : await router.candidates(node);
+  let running: ReadonlySet<string> | undefined;
+  const ifSlow = { atMs: untilMs - timeoutMs / 2, run: () => running = findRunning(router, nodes, timeoutMs / 2) };
+  const found = await router.ask(nodes, question, untilMs, judge, { signal, ifSlow });
+  if (found !== null) return found.value;
+  if (router.isStopping) return { outcome: "refused", ...await router.stopRefusal() };
+  const waitedMs = router.waitedMs(callTimeoutOf(options, timeoutMs), untilMs);
+  return { outcome: "unknown", reason: router.withAuthFailure(explainSilence(router, nodes, running, waitedMs)) };
+}
+
+/** Sends the protocol's `get`, and repeats it while the state machine is unavailable. */
+export async function readValue(router: Router, key: string | undefined, options: GetOptions): Promise<GetOutcome> {
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, local = false } = options;
+  const untilMs = performance.now() + timeoutMs;
+  const atLeast = AT_LEAST in options ? options[AT_LEAST] as number : undefined;
+  const attempt = (options: CallOptions): Promise<GetOutcome> => {
+    const question: Question = {
+      operation: "get",
+      local,
+      timeoutMs: nodeTimeoutMs(options.timeoutMs ?? timeoutMs),
+      ...(key !== undefined && { key }),
+      ...(atLeast !== undefined && { atLeast }),
+      ...tokenIn(options),
+    };
+    return read(router, question, atLeast === undefined ? judgeValue : judgeValueAtLeast, options);
+  };
+  const found = await attempt(options);
+  if (found.outcome !== "refused" || found.code !== "unavailable") return found;
+  return await router.retryUnavailable<GetOutcome>(found, options, timeoutMs, untilMs, attempt);
+}
+
+/** `barrier` is a linearizable read. The node that answers it has applied every earlier change of the quota. */
+export async function readQuota(
+  router: Router,
+  { node, timeoutMs = DEFAULT_TIMEOUT_MS }: CallOptions,
+  barrier: () => Promise<GetOutcome>,
+): Promise<QuotaOutcome> {
+  const untilMs = performance.now() + timeoutMs;
+  const current = await barrier();
+  if (current.outcome === "unknown" || (current.outcome === "refused" && router.isStopping)) return current;
+  // The read is refused if its key has a binary value.
+  const nodes = await router.candidates(current.outcome === "value" ? current.node : node);
+  const found = await router.ask<QuotaOutcome>(nodes, BRIEF_STATUS, untilMs, (response) => {
+    if (response.result !== "status") return refusedRead(response);
+    const { bytes, maxBytes, keys } = response.usage!;
+    const value = { outcome: "value", quota: maxBytes, bytes, maxBytes, keys, node: response.node } as const;
+    return { kind: response.votes ? "final" : "inconclusive", value };
+  });
+  return found?.value ?? { outcome: "unknown", reason: noAnswer(nodes, router.waitedMs(timeoutMs, untilMs)) };
+}
+
+/**
+ * Returns a set that gets the nodes which report their status. A node without a quorum leaves a read unanswered, like
+ * one that is down, so only this tells them apart.
+ */
+function findRunning(router: Router, nodes: readonly string[], timeoutMs: number): ReadonlySet<string> {
+  const nowMs = performance.now();
+  if (nowMs >= (rounds.get(router)?.untilMs ?? -Infinity)) {
+    rounds.set(router, { untilMs: nowMs + timeoutMs, asked: new Set(), running: new Set() });
+  }
+  const { asked, running } = rounds.get(router)!;
+  for (const node of nodes.filter((node) => !asked.has(node))) {
+    asked.add(node);
+    // The read itself reports errors such as a missing permission.
+    router.exchange.ask(node, { operation: "status", reach: false }, timeoutMs)
+      .then((response) => response && router.learnMembers(response) && running.add(node), () => {});
+  }
+  return running;
+}
+
+function explainSilence(
+  { exchange }: Router,
+  nodes: readonly string[],
+  running: ReadonlySet<string> | undefined,
+  waitedMs: number,
+): string {
+  const stuck = nodes.filter((node) => exchange.remote.hasSilentConnection?.(node));
+  const silent = nodes.filter((node) => !running?.has(node));
+  if (stuck.length > 0 && nodes.every((node) => stuck.includes(node) || silent.includes(node))) {
+    return `${noAnswer(stuck, waitedMs)} over TCP, although small datagrams pass: run paxos doctor on this host`;
+  }
+  if (silent.length === nodes.length) return noAnswer(nodes, waitedMs);
+  return `no quorum has answered in time${silent.length === 0 ? "" : `; ${noAnswer(silent, waitedMs)}`}`;
+}
