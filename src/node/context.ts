@@ -1,7 +1,7 @@
 import type { Runtime } from "../machine/run/runtime.ts";
 import type { PaxosInstance } from "../paxos/instance/instance.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
-import type { Hello, LeaseView } from "../protocol/messages.ts";
+import type { Hello, LeaseView, SnapshotMessage } from "../protocol/messages.ts";
 import type { ChainState } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
 import type { LeaseGuard } from "./membership/lease_guard.ts";
@@ -51,6 +51,8 @@ export interface Context {
   leaseStatus(): { readonly mode: string };
   offerSoon(): void;
   learn(entry: Entry): void;
+  catchUp(from: string, message: SnapshotMessage): void;
+  comparePositions(name: string, instanceNumber: number): void;
   sendSnapshot(to: string, answers: string | null): void;
   peerIsAhead(name: string): void;
   peerIsBehind(name: string): void;

@@ -12,17 +12,18 @@ export interface Steppable {
   save(): NodeState;
 }
 
+/** Gives the inherited method the type of a server's inputs. */
+export interface EffectLoop {
+  /** Queues inputs, and processes them unless a save is under way. */
+  push(...inputs: Input[]): void;
+}
+
 /** The effect loop for a `ReplicatedValue`, whose state file has more fields. */
 export class EffectLoop extends BaseEffectLoop<NodeState> {
   /** Restore the node first. Its state must be the one in the store. */
   constructor(node: Steppable, override readonly store: Store, override readonly outside: Outside) {
     const takeEffects = () => sendForwards(node.takeEffects(), outside);
     super({ step: (input) => node.step(input as Input), save: () => node.save(), takeEffects }, store, outside);
-  }
-
-  /** Queues inputs, and processes them unless a save is under way. */
-  override push(...inputs: Input[]): void {
-    super.push(...inputs);
   }
 
   /** Also compares the fields that the node's parts save. */

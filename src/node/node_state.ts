@@ -8,6 +8,7 @@ import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
 import { sameDurableState } from "../paxos/chain/effect_loop.ts";
 import type { DurableState } from "../paxos/chain/ports.ts";
 import { fromJson } from "../common/json.ts";
+import type { MemberList } from "../store/members.ts";
 
 /**
  * An initial member of a cluster that does not exist yet.
@@ -82,6 +83,15 @@ export interface Owner {
   readonly name: string;
   /** The cluster's name. */
   readonly cluster: string;
+}
+
+/** Returns what a node restores. An empty node belongs to no cluster, so it takes the members of its options. */
+export function restorable(saved: NodeState, configured: MemberList): NodeState {
+  // The server converts its own files before this. A state from any other store arrives unchecked.
+  if (typeof saved.snapshot.quota !== "number") {
+    throw new Error('the saved state has no quota: see "On a host of your own" in src/docs/reference/upgrading.md');
+  }
+  return saved.instanceNumber > 0 ? saved : { ...saved, snapshot: { ...saved.snapshot, members: configured } };
 }
 
 /** Returns whether both states are the same. */

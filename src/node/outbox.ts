@@ -15,6 +15,14 @@ type HostTimer = "room" | "flow control" | "leave";
  */
 export type TimerName = BaseTimer | PartTimer | MachineTimer | ServiceTimer | StrategyTimer | HostTimer;
 
+/** Gives inherited methods the types of a server's messages and effects. */
+export interface Outbox<Timer extends string = string> {
+  /** Adds an effect. */
+  put(effect: Effect): void;
+  /** Returns the next message from the node to itself. */
+  takeOwn(): PeerMessage | undefined;
+}
+
 /**
  * The outbox of a node. It adds the cluster ID, and holds back the messages that the node must not send now.
  */
@@ -75,16 +83,6 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
       this.#hasReportedDelay = true;
       this.put({ kind: "set_timer", name, delayMs });
     }
-  }
-
-  /** Adds an effect. */
-  override put(effect: Effect): void {
-    super.put(effect);
-  }
-
-  /** Returns the next message from the node to itself. */
-  override takeOwn(): PeerMessage | undefined {
-    return super.takeOwn() as PeerMessage | undefined;
   }
 
   /** Returns and removes all effects. */

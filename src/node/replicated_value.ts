@@ -1,20 +1,17 @@
-import type { Draft } from "../common/draft.ts";
 import { BaseChain } from "../paxos/chain/chain.ts";
 import type { Typed } from "../paxos/chain/messages.ts";
 import { type Chosen, PaxosInstance } from "../paxos/instance/instance.ts";
 import type { AcceptMessage, PaxosMessage } from "../paxos/instance/messages.ts";
 import type { ChainMessage, Hello, LeaseView, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
-import type { ExtensionRequestMessage, PositionMessage } from "../protocol/positions.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { ChainState, type Snapshot } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
 import { Members } from "../store/members.ts";
 import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
-import type { UpdateResult } from "../store/sessions.ts";
 import { Execution } from "./execution/execution.ts";
 import { LeaseGuard } from "./membership/lease_guard.ts";
 import { Membership } from "./membership/membership.ts";
-import type { NodeState } from "./node_state.ts";
+import { type NodeState, restorable } from "./node_state.ts";
 import { Outbox, type TimerName } from "./outbox.ts";
 import type { Effect, Env, Input, NodeOptions, Settings } from "./ports.ts";
 import type { Links } from "./replication/links.ts";
@@ -29,15 +26,6 @@ export interface ReplicatedValue {
   vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void;
   /** Adds the instance number to a message, and the previous decision to an instance's first one. */
   addressed(message: PaxosMessage<Entry>): ChainMessage;
-  /**
-   * Lets a strategy answer the poll that extends a lease. Returns whether it has. It is a hook because an override of
-   * `receive` would lengthen the path of every vote.
-   *
-   * @internal
-   */
-  confirmExtension?(from: string, message: ExtensionRequestMessage): boolean;
-  /** @internal */
-  positionHeard?(from: string, message: PositionMessage): void;
 }
 
 /**
@@ -63,33 +51,27 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** Effects waiting for the effect loop. */
   override readonly out: Outbox = new Outbox(this.name, (message) => this.replication.maySend(message), this);
   /** @internal */
-  readonly sizes: Sizes;
+  readonly sizes: Sizes = (this as ReplicatedValue).options.sizes ?? DEFAULT_SIZES;
   /**
    * The flow control that the host has attached, if any.
    *
    * @internal
    */
   links: Links | null = null;
-  /** @internal */
-  readonly membership: Membership;
-  /** @internal */
-  readonly replication: Replication;
-  /** @internal */
-  readonly execution: Execution;
   readonly #leaseGuard = new LeaseGuard();
-  /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
-  #results: readonly UpdateResult[] = [];
+  /** @internal */
+  readonly membership: Membership = new Membership(this);
+  /** @internal */
+  readonly replication: Replication = new Replication(this, this.membership);
+  /** @internal */
+  readonly execution: Execution = this.createPiece(Execution, this);
+  /** The roles of the current instance. They come last, because an override of `createInstance` may use the parts. */
+  override paxos: PaxosInstance<Entry> = this.createInstance();
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
     const state = new ChainState(new Members(options.founders), options.createMachine?.(), options.maxSessions);
     super(options, state, new PaxosInstance(options.name, state.members.quorumSize));
-    this.sizes = options.sizes ?? DEFAULT_SIZES;
-    this.membership = new Membership(this);
-    this.replication = new Replication(this, this.membership);
-    this.execution = this.createPiece(Execution, this);
-    // Only now, because an override of `createInstance` may use the parts.
-    this.paxos = this.createInstance();
   }
 
   /**
@@ -162,9 +144,8 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Corrects the estimate of the round trip, unless the sample includes a slice of the state machine's calls. */
   override measureRoundTrip(askedAtMs: number): void {
-    if (askedAtMs >= this.execution.runtime.pacing.busyUntilMs) {
-      this.membership.heartbeats.roundTrips.quorumAnswered(askedAtMs);
-    }
+    const { execution: { runtime: { pacing } }, membership: { heartbeats: { roundTrips } } } = this;
+    if (askedAtMs >= pacing.busyUntilMs) roundTrips.quorumAnswered(askedAtMs);
   }
 
   /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
@@ -276,10 +257,8 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Handles a message from a peer or from this node, unless it is for another state machine. */
   override receive(from: string, message: PeerMessage): void {
-    const { membership, execution } = this;
-    if (!membership.machines.understands(from, message)) {
-      return this.out.drop(`${message.type}: of another state machine`);
-    }
+    const { membership, replication, execution, out } = this;
+    if (!membership.machines.understands(from, message)) return out.drop(`${message.type}: of another state machine`);
     if ("proposalId" in message) {
       execution.runtime.pacing.expectMessages();
       const isVote = message.type === "promise" || message.type === "accepted";
@@ -287,27 +266,9 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
       return super.receive(from, message);
     }
     if ("decidedId" in message) this.learnFromPeer(from, message);
-    switch (message.type) {
-      case "sync":
-      case "forward": // `StableLeader` takes it earlier. Without that strategy, it only shows a position.
-        return this.comparePositions(from, message.instanceNumber);
-      case "snapshot":
-        return this.catchUp(from, message);
-      case "slow_run":
-      case "overlong":
-        return execution.runtime.receive(message);
-      case "hello":
-        this.replication.entrySize.heard(from, message.instanceNumber);
-        break;
-      case "extension_request":
-        if (this.confirmExtension?.(from, message)) return;
-        break;
-      case "position":
-        membership.receive(from, message);
-        this.positionHeard?.(from, message);
-        return execution.redirectAll();
-    }
+    replication.receive(from, message);
     membership.receive(from, message);
+    execution.receiveFromPeer(message);
   }
 
   /** Returns whether the message is about the current instance. */
@@ -357,7 +318,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     const membersBefore = members.save();
     super.learn(entry);
     this.replication.advanced();
-    if (this.instanceNumber === instanceNumber + 1) this.execution.applied(this.#results);
+    if (this.instanceNumber === instanceNumber + 1) this.execution.applied(this.replication.results);
     else this.execution.skipped();
     // The entry that sets the cluster ID also fills the member list.
     if (members.save() !== membersBefore) this.membership.review();
@@ -367,7 +328,6 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** An entry may skip instances. */
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const applied = this.replication.apply(entry);
-    this.#results = applied.results;
     this.execution.runtime.applied(entry, applied.results);
     return applied;
   }
@@ -400,30 +360,16 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Returns everything that must survive a crash. */
   override save(): NodeState {
-    const { instanceNumber, membership, options, paxos, state } = this;
+    const { instanceNumber, options, paxos, state, replication: { stateChecksums: { outvotedAt } } } = this;
     const snapshot = options.logsChanges ? state.summary() : state.save();
-    const { memory, wasMember, leaseWindowMs } = membership.voter.save();
-    const acceptor = paxos.acceptor.save();
-    const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
-    const peers = membership.rollbackDetector.save();
-    if (peers.length > 0) saved.peers = peers;
-    const { outvotedAt } = this.replication.stateChecksums;
+    const saved = this.membership.save(instanceNumber, snapshot, paxos.acceptor.save());
     if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
-    membership.saveTo(saved);
     return saved;
   }
 
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
-    // The server converts its own files before this. A state from any other store arrives unchecked.
-    if (typeof saved.snapshot.quota !== "number") {
-      throw new Error('the saved state has no quota: see "On a host of your own" in src/docs/reference/upgrading.md');
-    }
-    // An empty node belongs to no cluster, so it takes its members from its present options.
-    const members = saved.instanceNumber > 0 ? null : this.state.members.save();
-    if (members !== null) saved = { ...saved, snapshot: { ...saved.snapshot, members } };
-    this.membership.voter.restore(saved);
-    super.restore(saved);
+    super.restore(restorable(saved, this.state.members.save()));
     this.membership.restore(saved);
     this.replication.stateChecksums.restore(saved);
   }

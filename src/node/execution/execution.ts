@@ -17,6 +17,7 @@ import { ReadBarrier } from "./read_barrier.ts";
 import { serveRead } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 
 /**
  * The part of a node that serves clients: their writes, reads and watches, and the calls of the state machine.
@@ -97,6 +98,13 @@ export class Execution {
       case "advance":
         return this.writes.advance(asker, request);
     }
+  }
+
+  /** Handles the messages of peers that concern calls or waiting clients, and ignores the others. */
+  receiveFromPeer(message: PeerMessage): void {
+    if (message.type === "slow_run" || message.type === "overlong") this.runtime.receive(message);
+    // An answer to a poll may show that another node can serve the clients.
+    else if (message.type === "position") this.redirectAll();
   }
 
   /** Notifies the handlers that an instance was applied. */

@@ -57,9 +57,9 @@ export class Bootstrap {
     this.#firstInstance = Math.min(Math.max(clockInstance(wallMs), 1), MAX_SKIP_TO);
   }
 
-  /** Returns this part's field of the state file. */
-  save(): Pick<NodeState, "bootstrap"> {
-    return this.#isEmpty ? { bootstrap: { firstInstance: this.#firstInstance, siblings: this.#siblings } } : {};
+  /** Returns what an empty node must save. */
+  save(): NonNullable<NodeState["bootstrap"]> {
+    return { firstInstance: this.#firstInstance, siblings: this.#siblings };
   }
 
   restore({ bootstrap }: NodeState): void {
@@ -159,12 +159,8 @@ export class Bootstrap {
   }
 
   get #takesPart(): boolean {
-    const { name, options: { founders, join } } = this.node;
-    return this.#isEmpty && this.node.replication.transfer.stage === null && !join && founders.has(name);
-  }
-
-  get #isEmpty(): boolean {
-    return this.node.state.clusterId === undefined;
+    const { name, options: { founders, join }, replication: { transfer }, state: { clusterId } } = this.node;
+    return clusterId === undefined && transfer.stage === null && !join && founders.has(name);
   }
 
   /** The initial members that the configuration names. */

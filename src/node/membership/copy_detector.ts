@@ -4,6 +4,7 @@ import type { NodeState } from "../node_state.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "./storage_id.ts";
 import type { Heartbeats } from "./heartbeats.ts";
+import type { Draft } from "../../common/draft.ts";
 
 /**
  * How long a process counts as running after its last heartbeat, in units of `syncIntervalMs`. Heartbeats are more
@@ -52,8 +53,9 @@ export class CopyDetector {
     private readonly heartbeats: Heartbeats,
   ) {}
 
-  save(): Pick<NodeState, "start" | "move"> {
-    return { ...(this.#start > 0 && { start: this.#start }), ...(this.#ownMove && { move: this.#ownMove }) };
+  saveTo(saved: Draft<NodeState>): void {
+    if (this.#start > 0) saved.start = this.#start;
+    if (this.#ownMove !== undefined) saved.move = this.#ownMove;
   }
 
   restore({ start = 0, move }: NodeState): void {

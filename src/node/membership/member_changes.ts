@@ -4,6 +4,8 @@ import type { Heartbeats } from "./heartbeats.ts";
 import type { Poll, Polls } from "./polls.ts";
 import type { MemberChange } from "../../store/members.ts";
 import type { Context } from "../context.ts";
+import type { JoinMessage } from "../../protocol/messages.ts";
+import type { MachineCheck } from "../../machine/deploys/machine_check.ts";
 
 /** How long a join request counts, in units of `syncIntervalMs`. An applicant repeats it at least once per unit. */
 const JOIN_INTERVALS = 2;
@@ -34,7 +36,35 @@ function keyOf({ kind, name }: MemberChange, isForced: boolean): string {
 export class MemberChanges {
   readonly #waiting = new Map<string, Waiting>();
 
-  constructor(readonly node: Context, private readonly heartbeats: Heartbeats, private readonly polls: Polls) {}
+  constructor(
+    readonly node: Context,
+    private readonly heartbeats: Heartbeats,
+    private readonly polls: Polls,
+    private readonly machines: MachineCheck,
+  ) {}
+
+  /** Answers a peer's `join` with the newest snapshot, and handles its request for a seat, if it makes one. */
+  receiveJoin(from: string, { instanceNumber: _, ...message }: JoinMessage): void {
+    const { node } = this;
+    if (node.state.clusterId === undefined) return;
+    const { memory, address, instead, for: forwardedFor } = message;
+    if (forwardedFor === undefined) node.sendSnapshot(from, memory);
+    if (instead === null) return;
+    const change = { kind: "admit", name: forwardedFor?.name ?? from, address, memory, instead } as const;
+    // A forwarded or repeated request has been checked already.
+    if (forwardedFor === undefined && !this.isWaiting(change)) {
+      this.heartbeats.expect(from, memory);
+      if (!this.machines.knows(from, memory)) {
+        return node.out.drop("join: its sender is not known to have the same state machine", true);
+      }
+    }
+    if (node.hasVote) this.admit(change);
+    // The master may be cut off from the applicant, or be the very node that it replaces.
+    const { delegate } = node;
+    if (forwardedFor === undefined && delegate !== null && this.heartbeats.of(delegate) !== null) {
+      node.out.send(delegate, { ...message, for: { name: from } });
+    }
+  }
 
   /** Handles an applicant's request for a seat, or its repetition. */
   admit(change: MemberChange & { kind: "admit" }): void {

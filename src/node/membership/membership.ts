@@ -3,7 +3,6 @@ import { MachineCheck } from "../../machine/deploys/machine_check.ts";
 import type { Hello, PeerMessage } from "../../protocol/messages.ts";
 import type { Context, Timers } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
-import { Admission } from "./admission.ts";
 import { Bootstrap } from "./bootstrap.ts";
 import { CopyDetector } from "./copy_detector.ts";
 import { Heartbeats } from "./heartbeats.ts";
@@ -11,11 +10,18 @@ import { Identity } from "./identity.ts";
 import { MemberChanges } from "./member_changes.ts";
 import { Polls } from "./polls.ts";
 import { QuorumCheck } from "./quorum_check.ts";
-import { Retirement } from "./retirement.ts";
 import { RollbackDetector } from "./rollback_detector.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
 import { Succession } from "./succession.ts";
 import { Voter } from "./voter.ts";
+import type { ExtensionRequestMessage, PositionMessage } from "../../protocol/positions.ts";
+
+/** A strategy's hooks for the polls that extend a lease. Overriding `receive` would lengthen the path of every vote. */
+interface PollHooks {
+  /** Returns whether it has answered the request. */
+  confirmExtension?(from: string, message: ExtensionRequestMessage): boolean;
+  positionHeard?(from: string, message: PositionMessage): void;
+}
 
 /**
  * The part of a node that knows who votes: which cluster this is, which peers are alive, and whether this node's state
@@ -34,6 +40,7 @@ export class Membership {
   readonly rollbackDetector: RollbackDetector;
   readonly memberChanges: MemberChanges;
   readonly voter: Voter;
+  readonly #own: StorageIdentity;
 
   readonly timers: Timers = {
     sync: () => {
@@ -51,10 +58,10 @@ export class Membership {
     reach: () => this.quorumCheck.askAgain(),
   };
 
-  constructor(private readonly node: Context) {
+  constructor(private readonly node: Context & PollHooks) {
     const { name, env, options } = node;
     const address = options.address ?? options.founders.get(name) ?? "";
-    const own: StorageIdentity = { storageId: randomId(env), wasMember: false, address };
+    const own = this.#own = { storageId: randomId(env), wasMember: false, address };
     const heartbeats = this.heartbeats = node.createPiece(Heartbeats, node, own);
     this.quorumCheck = node.createPiece(QuorumCheck, node, heartbeats);
     this.polls = node.createPiece(Polls, node, own, heartbeats, this.quorumCheck);
@@ -64,19 +71,9 @@ export class Membership {
     this.bootstrap = node.createPiece(Bootstrap, node, own, heartbeats, this.machines);
     this.copies = node.createPiece(CopyDetector, node, own, heartbeats);
     this.rollbackDetector = node.createPiece(RollbackDetector, node, own, heartbeats, this.copies);
-    this.memberChanges = node.createPiece(MemberChanges, node, heartbeats, this.polls);
-    this.voter = node.createPiece(
-      Voter,
-      node,
-      own,
-      heartbeats,
-      this.bootstrap,
-      this.identity,
-      this.copies,
-      this.rollbackDetector,
-      new Admission(node, heartbeats, this.machines, this.memberChanges),
-      new Retirement(node, own, this.polls),
-    );
+    this.memberChanges = node.createPiece(MemberChanges, node, heartbeats, this.polls, this.machines);
+    const { bootstrap, identity, copies, rollbackDetector, polls } = this;
+    this.voter = node.createPiece(Voter, node, own, heartbeats, bootstrap, identity, copies, rollbackDetector, polls);
   }
 
   start(): void {
@@ -118,16 +115,19 @@ export class Membership {
         this.heartbeats.receive(from, message.hello);
         return this.bootstrap.review();
       case "join":
-        return this.voter.receiveJoin(from, message);
+        return this.memberChanges.receiveJoin(from, message);
       case "position_request":
         return this.polls.receiveRequest(from, message);
+      case "extension_request":
+        // The answer to a probe refuses the extension.
+        return this.node.confirmExtension?.(from, message) ? undefined : this.polls.receiveProbe(from);
       case "probe":
-      case "extension_request": // If a strategy has not taken these two, the plain answer refuses them.
-      case "ticket_request":
+      case "ticket_request": // `LeadershipTransfer` takes it earlier.
         return this.polls.receiveProbe(from);
       case "position":
         this.polls.receiveAnswer(from, message);
-        return this.quorumCheck.receivePosition(from, message);
+        this.quorumCheck.receivePosition(from, message);
+        return this.node.positionHeard?.(from, message);
     }
   }
 
@@ -147,13 +147,25 @@ export class Membership {
     this.rollbackDetector.heartbeatReceived(from, hello);
   }
 
-  /** Adds this part's optional fields to a state that is about to be saved. */
-  saveTo(saved: Draft<NodeState>): void {
-    Object.assign(saved, this.copies.save(), this.identity.succession.heartbeatFields(), this.bootstrap.save());
+  /** Returns the state to save: that of the chain, with the fields of this part. */
+  save(instanceNumber: number, snapshot: NodeState["snapshot"], acceptor: NodeState["acceptor"]): Draft<NodeState> {
+    const { storageId: memory, wasMember } = this.#own;
+    const leaseWindowMs = this.node.leaseGuard.windowToSave(this.node.env.now());
+    const saved: Draft<NodeState> = { memory, wasMember, leaseWindowMs, instanceNumber, snapshot, acceptor };
+    const peers = this.rollbackDetector.save();
+    if (peers.length > 0) saved.peers = peers;
+    this.copies.saveTo(saved);
+    const { predecessors } = this.identity.succession;
+    if (predecessors.length > 0) saved.predecessors = predecessors;
+    if (snapshot.clusterId === undefined) saved.bootstrap = this.bootstrap.save();
+    return saved;
   }
 
   /** Call this after the chain was restored, because the rollback check starts from the acceptor's state. */
   restore(saved: NodeState): void {
+    this.#own.storageId = saved.memory;
+    this.#own.wasMember = saved.wasMember;
+    this.node.leaseGuard.savedWindowMs = saved.leaseWindowMs;
     this.rollbackDetector.restore(saved.peers ?? []);
     this.copies.restore(saved);
     this.identity.succession.predecessors = saved.predecessors ?? [];

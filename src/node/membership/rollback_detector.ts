@@ -114,8 +114,8 @@ export class RollbackDetector {
   }
 
   #heardProgress(from: string, instanceNumber: number, promisedId: ProposalId, acceptedId: ProposalId | null): void {
-    const { name, state: { members }, instanceNumber: current } = this.node;
-    const member = this.#isEnabled && from !== name ? members.find(from) : undefined;
+    const { name, options, state: { members }, instanceNumber: current } = this.node;
+    const member = options.recalls && from !== name ? members.find(from) : undefined;
     if (!member?.memory || instanceNumber <= member.since || instanceNumber > current) return;
     const progress = { instanceNumber, promisedId, acceptedId };
     this.#remember({ name: from, memory: member.memory, progress });

@@ -18,8 +18,6 @@
 // - A storage ID votes in one cluster, and never asks for a seat once it is retired.
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
-import type { JoinMessage } from "../../protocol/messages.ts";
-import type { NodeState } from "../node_state.ts";
 import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
 import type { Heartbeats } from "./heartbeats.ts";
@@ -27,8 +25,7 @@ import type { Bootstrap } from "./bootstrap.ts";
 import type { Identity } from "./identity.ts";
 import type { CopyDetector } from "./copy_detector.ts";
 import type { RollbackDetector } from "./rollback_detector.ts";
-import type { Admission } from "./admission.ts";
-import type { Retirement } from "./retirement.ts";
+import type { Poll, Polls } from "./polls.ts";
 
 /** Whether a node votes, or why it does not. */
 export type VoterStatus =
@@ -53,6 +50,8 @@ export type VoterStatus =
 export class Voter {
   /** The wait before the next `join`. It doubles up to `syncIntervalMs`. */
   #pauseMs: number;
+  #retirementPoll: Poll | null = null;
+  #hasRetired = false;
 
   /** `own` has a new storage ID, which `restore` replaces if a state file exists. */
   constructor(
@@ -63,8 +62,7 @@ export class Voter {
     private readonly identity: Identity,
     private readonly copies: CopyDetector,
     private readonly rollbackDetector: RollbackDetector,
-    private readonly admission: Admission,
-    private readonly retirement: Retirement,
+    private readonly polls: Polls,
   ) {
     this.#pauseMs = node.settings.joinIntervalMs;
   }
@@ -77,22 +75,6 @@ export class Voter {
   /** Whether this storage ID was ever a member. */
   get wasMember(): boolean {
     return this.own.wasMember;
-  }
-  set wasMember(wasMember: boolean) {
-    this.own.wasMember = wasMember;
-  }
-
-  /** Returns the voter's fields of the state file. */
-  save(): Pick<NodeState, "memory" | "wasMember" | "leaseWindowMs"> {
-    const { storageId, wasMember, node: { leaseGuard, env } } = this;
-    return { memory: storageId, wasMember, leaseWindowMs: leaseGuard.windowToSave(env.now()) };
-  }
-
-  /** Restores the voter's fields of the state file. */
-  restore({ memory, wasMember, leaseWindowMs }: NodeState): void {
-    this.node.leaseGuard.savedWindowMs = leaseWindowMs;
-    this.own.storageId = memory;
-    this.wasMember = wasMember;
   }
 
   /**
@@ -115,14 +97,14 @@ export class Voter {
 
   /** Whether the member list contains this storage ID. */
   get isMember(): boolean {
-    return this.#seat === this.storageId;
+    return this.node.state.members.seatOf(this.node.name) === this.own.storageId;
   }
 
   /** Switches to a new storage ID, which needs admission, because the old one has lost promises or votes. */
   renew(): void {
     const { env, leaseGuard, out } = this.node;
     this.own.storageId = randomId(env);
-    this.wasMember = false;
+    this.own.wasMember = false;
     this.heartbeats.renew();
     leaseGuard.begin(this.storageId, env.now(), Math.max(leaseGuard.windowMs, leaseGuard.savedWindowMs));
     out.setTimer("lease", leaseGuard.waitMs(env.now()) + 1);
@@ -140,7 +122,7 @@ export class Voter {
     if (this.isMember) return this.#confirmMembership();
     const { out, settings: { joinIntervalMs, syncIntervalMs } } = this.node;
     if (this.wasMember) {
-      this.retirement.check();
+      this.#retire();
       return out.setTimer("join", joinIntervalMs);
     }
     this.heartbeats.greet();
@@ -149,29 +131,38 @@ export class Voter {
     this.#pauseMs = Math.min(2 * this.#pauseMs, syncIntervalMs);
   }
 
-  /** Answers a peer's `join` with the newest snapshot, and handles its request for a seat, if it makes one. */
-  receiveJoin(from: string, message: JoinMessage): void {
-    const { node } = this;
-    if (node.state.clusterId === undefined) return;
-    if (message.for !== undefined) {
-      if (this.hasVote) this.admission.propose(message.for, message);
-      return;
-    }
-    node.sendSnapshot(from, message.memory);
-    const applicant = this.admission.screen(from, message);
-    if (applicant === null) return;
-    if (this.hasVote) this.admission.propose(applicant, message);
-    this.admission.forward(applicant, message);
+  /**
+   * Polls the members, and emits `retired` once a majority is past the change that dropped this node. Until then they
+   * may need its snapshot.
+   */
+  #retire(): void {
+    const { node: { name, out, state: { members } }, own: { address } } = this;
+    if (this.#retirementPoll !== null) this.polls.end(this.#retirementPoll);
+    const changedAt = members.changedAt(name);
+    const poll: Poll = this.polls.begin(() => {
+      const isPast = (peer: string) => {
+        const position = poll.answers.get(peer);
+        return position !== undefined && position.instanceNumber > changedAt && members.isVoter(peer, position.voter);
+      };
+      if (this.#hasRetired || !members.hasQuorum(isPast)) return;
+      this.#hasRetired = true;
+      const member = members.find(name);
+      const isOldCopy = member?.address === address;
+      const text = member === undefined
+        ? `node ${name} was removed from the cluster by instance ${changedAt}`
+        : isOldCopy
+        ? `the state file of node ${name} is an older copy: another one has had its place since instance ${changedAt}`
+        : `node ${name} runs at ${member.address} since instance ${changedAt}: disable this service`;
+      out.put({ kind: "retired", text, isReplaced: member !== undefined, isOldCopy });
+    });
+    this.#retirementPoll = poll;
   }
 
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
-    const foreign = [this.copies, this.bootstrap, this.identity, this.node.replication.transfer].flatMap((
-      { troubles },
-    ) => troubles);
-    if (
-      this.hasVote || this.node.replication.transfer.stage !== null || this.copies.isWaiting || this.node.isOutvoted
-    ) return foreign;
+    const { isOutvoted, replication: { transfer } } = this.node;
+    const foreign = [this.copies, this.bootstrap, this.identity, transfer].flatMap(({ troubles }) => troubles);
+    if (this.hasVote || transfer.stage !== null || this.copies.isWaiting || isOutvoted) return foreign;
     return [this.#whyNoVote(), ...foreign];
   }
 
@@ -196,10 +187,6 @@ export class Voter {
     return diagnostic("waiting", name, `node ${name} has no vote yet and waits to be admitted${missing}`);
   }
 
-  get #seat(): string {
-    return this.node.state.members.seatOf(this.node.name);
-  }
-
   /** A node whose name is not in the member list may request a seat only with the `join` option. */
   get #mayRequestSeat(): boolean {
     const { name, options, state: { members } } = this.node;
@@ -220,9 +207,9 @@ export class Voter {
 
   #sendJoin(): void {
     invariant(this.status !== "retired", "a retired storage ID never asks for a seat");
-    const { storageId, address, node: { out, instanceNumber, state: { clusterId } } } = this;
+    const { storageId, address, node: { out, instanceNumber, state: { clusterId, members }, name } } = this;
     // An empty node asks only for a snapshot, which shows it the seat that it wants.
-    const instead = clusterId !== undefined && this.#mayRequestSeat ? this.#seat : null;
+    const instead = clusterId !== undefined && this.#mayRequestSeat ? members.seatOf(name) : null;
     const position = clusterId !== undefined && { instanceNumber };
     for (const to of this.#joinRecipients) {
       out.send(to, { type: "join", memory: storageId, address, instead, ...position });
@@ -232,7 +219,7 @@ export class Voter {
   /** Records the membership, and proposes an address update if this node has moved. */
   #confirmMembership(): void {
     const { node, node: { name }, address, storageId } = this;
-    this.wasMember = true;
+    this.own.wasMember = true;
     const change = { kind: "admit", name, address, memory: storageId, instead: storageId } as const;
     if (this.copies.isWaiting || !node.state.members.allows(change)) return;
     node.replication.proposals.addChange(change);

@@ -37,6 +37,8 @@ export class Replication {
   readonly syncSchedule: SyncSchedule;
   readonly donor: Donor;
   readonly transfer: Transfer;
+  /** The results of the latest entry. Clients get them only once the next instance has begun. */
+  results: readonly UpdateResult[] = [];
 
   readonly timers: Timers = {
     sync: () => {
@@ -97,11 +99,24 @@ export class Replication {
     return message.type === "snapshot" ? this.transfer.complete(from, message) : message;
   }
 
+  /** Handles a peer's position or snapshot, and ignores other messages. */
+  receive(from: string, message: PeerMessage): void {
+    switch (message.type) {
+      case "sync":
+      case "forward": // `StableLeader` takes it earlier. Without that strategy, it only shows a position.
+        return this.node.comparePositions(from, message.instanceNumber);
+      case "hello":
+        return this.entrySize.heard(from, message.instanceNumber);
+      case "snapshot":
+        return this.node.catchUp(from, message);
+    }
+  }
+
   /** Applies the entry that the current instance has chosen. `next` is the next instance, since an entry may skip. */
   apply(entry: Entry): { results: readonly UpdateResult[]; next: number } {
     const { instanceNumber, out, sizes, state } = this.node;
     this.proposals.chosen(entry, sizes.entry);
-    const results = state.apply(entry, instanceNumber);
+    const results = this.results = state.apply(entry, instanceNumber);
     const { history } = state.store;
     if (history.latest === instanceNumber) history.assertInOrder(instanceNumber);
     this.decisions.applied(entry, results);

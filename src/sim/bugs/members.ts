@@ -7,6 +7,7 @@ import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_r
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
+import { MemberChanges } from "../../node/membership/member_changes.ts";
 
 const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
 
@@ -38,7 +39,7 @@ class KeepsOldQuorumNode extends SingleRoundTripNode {
 }
 
 /** Proposes to admit any node that asks, however old the request is. */
-class AdmitsStaleJoinVoter extends Voter {
+class AdmitsStaleJoin extends MemberChanges {
   override receiveJoin(from: string, message: JoinMessage): void {
     super.receiveJoin(from, { ...message, instead: this.node.state.members.seatOf(from) });
   }
@@ -93,7 +94,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "late-request-evicts",
     rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
-    ...withBuggyParts({ Voter: AdmitsStaleJoinVoter }, UNPOLLED),
+    ...withBuggyParts({ MemberChanges: AdmitsStaleJoin }, UNPOLLED),
     kinds: ["liveness"],
   },
   {

@@ -22,7 +22,7 @@ function isVoter(cluster: VirtualCluster, name: string): boolean {
 
 Deno.test("a node with an unlisted storage ID makes no promises and reports that it has no vote (M3)", () => {
   const node = begin(PlainNode);
-  node.membership.voter.restore({ ...node.save(), memory: "another" });
+  node.membership.restore({ ...node.save(), memory: "another" });
   assertEquals(answers(node, "B", prepare("1.B")), ["ignores prepare: this node may not vote for its sender now"]);
   node.step({ kind: "message", from: "B", message: { type: "position_request", poll: 7, clusterId: CLUSTER_ID } });
   const [effect] = node.takeEffects();

@@ -1,6 +1,5 @@
 import { setBounded } from "../../../common/bounded_map.ts";
 import { InFlightMap } from "../../../common/in_flight_map.ts";
-import type { Asker } from "../../../node/replication/pending_updates.ts";
 import { OPEN_ID, TCP_ID_SUFFIX } from "../../../protocol/requests.ts";
 import type { QueryPosition } from "../../../protocol/responses.ts";
 import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../../store/limits.ts";
@@ -14,6 +13,15 @@ import { SLOW_MS, type TimedQuery, type TimeLimit } from "../time_limit.ts";
 import { AnswerCopy } from "./answer_copy.ts";
 import { LiveQueries } from "./live_queries.ts";
 import { ReadSet } from "./read_set.ts";
+
+/** The client that waits for a query. */
+interface Requester {
+  readonly address: string;
+  readonly requestId: string;
+  readonly token?: string | undefined;
+  /** Set if its queries need no time limit and no crash marker. */
+  readonly isUnguarded?: boolean;
+}
 
 /** Maximum number of a token's queries that wait for their turn. */
 const MAX_WAITING = 4096;
@@ -52,7 +60,7 @@ export interface QueryRun extends TimedQuery {
 export interface QueryWaiter {
   /** A `batch` takes long answers as copies, and does not wait for an account that is slow. */
   readonly kind: "single" | "batch" | "live";
-  readonly asker?: Asker;
+  readonly asker?: Requester;
   /** Called when a query's turn has come. The query runs only if this returns `true` for one of its waiters. */
   isWaiting(): boolean;
   /** Gets `null` if the query was no longer wanted, or would have had to wait. */
@@ -108,7 +116,7 @@ export class Queries {
 
   /** Runs the queries of one request. One has no run if the node has no time for it, or it would delay its batch. */
   ask(
-    asker: Asker,
+    asker: Requester,
     { calls, isBatch }: Readonly<{ calls: readonly Call[]; isBatch: boolean }>,
     deadlineMs: number,
     respond: (runs: readonly (QueryRun | null)[]) => void,

@@ -113,7 +113,7 @@ export function LeaseExtension<B extends Constructor<ReplicatedValue & { readonl
       this.out.setTimer("extension", TIMEOUT_SHARE * this.lease.windowMs);
     }
 
-    override positionHeard(from: string, message: PositionMessage): void {
+    positionHeard(from: string, message: PositionMessage): void {
       if (message.extended === this.#polls) this.#unconfirmed.delete(from);
       const poll = this.#poll;
       // Late confirmations count too: in a latency spike, they arrive before the votes for the renewal that followed.

@@ -22,7 +22,7 @@ export function LeaseTracking<B extends Constructor<ReplicatedValue>>(
     }
 
     /** Confirms a `LeaseExtension`. The answer to a probe refuses it. */
-    override confirmExtension(from: string, { idleAt, number }: ExtensionRequestMessage): boolean {
+    confirmExtension(from: string, { idleAt, number }: ExtensionRequestMessage): boolean {
       if (idleAt !== this.instanceNumber) return false;
       const { lease, out, membership: { polls: { position } } } = this;
       const holder = lease.holder(this.env.now());
