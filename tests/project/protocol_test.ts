@@ -92,7 +92,7 @@ class Conversation implements AsyncDisposable {
       log: { showsMessages: false, sent: () => {}, received: () => {}, event: () => {} },
     });
     // A votes only after its peers have answered the rollback check.
-    await until("A votes", () => this.#server!.node.voter.hasVote, { intervalMs: 1 });
+    await until("A votes", () => this.#server!.node.hasVote, { intervalMs: 1 });
   }
 
   async send({ from, text }: Line): Promise<void> {
@@ -251,7 +251,7 @@ longTest(
     assert(lines <= 25, `${lines} lines`);
     await using servers = new Servers("local");
     const [a] = await Promise.all(["A", "B"].map((name) => servers.start(name)));
-    await servers.until("the cluster is bootstrapped", () => a!.node.voter.hasVote);
+    await servers.until("the cluster is bootstrapped", () => a!.node.hasVote);
     const here = (source: string) => source.replace("1234", String(servers.nodes.A!.port));
     const source = here(program!);
     const child = new Deno.Command("python3", { args: ["-u", "-c", source], stdout: "piped", stderr: "inherit" })

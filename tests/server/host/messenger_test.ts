@@ -129,7 +129,7 @@ Deno.test("messages from another cluster, mode or lease window are dropped, and 
   ]);
   assertEquals(fixture.dropped, { "a datagram of another cluster": 2, "a node in another mode": 2 });
   // Without a reply, a joining node would wait with no diagnostic.
-  const answer = from("A", { type: "sync", instanceNumber: 0 });
+  const answer = from("A", { type: "conflict" });
   assertEquals(fixture.socket.sent, [[answer, 2], [answer, 3]]);
   const other = new Fixture([[from("B", join, "shop", 2000), 2], [answer.replace("shop", "bank"), 3]]);
   assertEquals(await other.run(), []);
