@@ -110,7 +110,7 @@ export function commonPrefix(keys: Iterable<string>, prefix?: string): string | 
 }
 
 /** Looks up keys in ascending order, and skips the pages between them. */
-export class KeyLookup {
+class KeyLookup {
   #page: Pick<StorePage, "items" | "more">;
   #index = 0;
 

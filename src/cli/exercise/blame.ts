@@ -4,7 +4,7 @@ import { Miscount } from "../../learn/exercises/counter.ts";
 import type { Failure, Goal } from "../../learn/exercises/goal.ts";
 import { UserFileError, userFileError } from "../../server/user_code/user_file.ts";
 import { findInSources, formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
-import { ignoreErrors } from "../../system/platform/errors.ts";
+import { asError, ignoreErrors } from "../../system/platform/errors.ts";
 import type { Answer } from "./files.ts";
 
 /** The first goal that an answer misses when it is graded alone. */
@@ -29,12 +29,14 @@ export function blame(
     const miss = missOf(answer);
     if (miss === undefined) continue;
     const { thrown, violation } = miss.run;
-    if (thrown !== null && reasonOf(thrown.error) === reasonOf(error)) return locate(thrown.error, answer);
+    if (thrown !== null && asError(thrown.error).message === asError(error).message) {
+      return locate(thrown.error, answer);
+    }
     // A simulation reports a miscount as a violation.
     if (error instanceof Miscount && answer === suspect && violation !== null) return locate(error, answer);
     misses.push({ ...miss, answer });
   }
-  const reason = suspect === undefined ? reasonOf(error) : locate(error, suspect).message;
+  const reason = suspect === undefined ? asError(error).message : locate(error, suspect).message;
   const likeliest = misses.find(({ run }) => run.thrown !== null) ?? misses[0];
   if (likeliest !== undefined) {
     return new UserFileError(
@@ -48,10 +50,6 @@ export function blame(
       `The error was: ${reason}`,
     { cause: error },
   );
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function culpritOf(error: unknown): Culprit | undefined {

@@ -51,7 +51,7 @@ export async function awaitRenewals(
     const isLast = performance.now() >= untilMs;
     const check = async (index: number): Promise<void> => {
       const old = all[index]!;
-      const item = await readAgain(client, old.item, options);
+      const item = await readAgain(client, old.item.key, options);
       const isSame = item?.value === old.item.value && item.revision === old.item.revision;
       // The end of a key lease also changes the revision, but is no renewal.
       const isRevoked = item?.value === old.item.value && old.item.lease !== undefined && item.lease === undefined;
@@ -63,16 +63,7 @@ export async function awaitRenewals(
   return all.filter((elected) => elected !== null);
 }
 
-async function readAgain(
-  client: PaxosClient,
-  { key, revision }: StoredItem,
-  options: CallOptions,
-): Promise<StoredItem | null> {
-  if (revision !== undefined) {
-    const { entry } = orThrow(await client.kv.get(key, options));
-    return entry && itemOf(entry);
-  }
-  // The cluster has no transactions. A job's renewals still change the age in its record.
-  const { value } = orThrow(await client.get({ ...options, key }));
-  return value === null ? null : { key, value };
+async function readAgain(client: PaxosClient, key: string, options: CallOptions): Promise<StoredItem | null> {
+  const { entry } = orThrow(await client.kv.get(key, options));
+  return entry && itemOf(entry);
 }

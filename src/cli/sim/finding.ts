@@ -79,7 +79,7 @@ export function replayCommand(seed: number, { bug, nodeFile, fromFile, master, n
   ].join(" ");
 }
 
-export function findingLines(
+function findingLines(
   { seed, result: { violation }, nodes, shrunk, wasStopped }: Finding,
   job: SimJob,
   bug: Bug | undefined,

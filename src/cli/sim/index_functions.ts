@@ -35,7 +35,7 @@ export function indexFunctionCheck(machine: Replicable): (state: string, rule?: 
   };
 }
 
-export function checkOf(
+function checkOf(
   index: IndexFunction,
   limitMs: number,
 ): (rows: readonly Row[], rule?: string) => IndexMistake | null {
