@@ -11,7 +11,7 @@
 // - Covered: later pages have gone once around the keys. It remains only for the history, and up to a size limit.
 // - Dropped: `save` has left it out of the log, and has returned its name for deletion.
 // While a save waits for the tail to shrink, segments go without pages, which are made up for later. That does not hold
-// in the first sweep, or once too many pages are deferred. A short log needs no pages at all.
+// in the first sweep, or once too many pages are deferred.
 //
 // Invariants:
 // - Once the first sweep is complete, replaying the segments and then the tail yields the store. No save happens
@@ -46,8 +46,9 @@ const BLOAT_SLACK_SEGMENTS = 6;
  * Maximum weight of the deferred pages, as a share of the store. The pages for one full tail may always be deferred.
  */
 const MAX_DEFERRED_SHARE = 1 / 8;
-/** Segments go without pages while the needed ones weigh less than this share of `sizes.kept`. */
+/** A log is short while its needed segments weigh less than this share of `sizes.kept`. Its pages are then smaller. */
 const SHORT_LOG_SHARE = 1 / 8;
+const SHORT_PAGE_RATIO = 1 / 2;
 
 /**
  * How far the pages have swept: the number of complete passes over the keys, and the cursor within the current pass.
@@ -194,17 +195,18 @@ export class Sweep {
     }
     const weights = this.#weights.slice(0, changes.length);
     const common = { changes, weights, savedAt: this.#savedAt };
-    // The history keeps the segments of a short log anyway, so pages would free nothing.
-    const isShort = !isBloated && !sizes.savesSpace && this.#deferredPageWeight === 0 &&
-      this.#neededWeight < SHORT_LOG_SHARE * sizes.kept;
-    if ((isSaveWaiting || isShort) && !isFirstSweep && !isOverdue) {
-      if (!isShort) this.#deferredPageWeight += PAGE_RATIO * weight;
+    if (isSaveWaiting && !isFirstSweep && !isOverdue) {
+      this.#deferredPageWeight += PAGE_RATIO * weight;
       return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
     }
+    // The history keeps the segments of a short log anyway, so a fast sweep would free nothing.
+    const isShort = !isFirstSweep && !isBloated && !sizes.savesSpace && this.#deferredPageWeight === 0 &&
+      this.#neededWeight < SHORT_LOG_SHARE * sizes.kept;
+    const wantedPage = isShort ? SHORT_PAGE_RATIO * weight : this.pageWeight(weight);
     // Unlike that of a transfer, this page need not fit in a message. An overestimate could keep the log bloated.
-    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight), minChangeBytes);
+    const [page, pageWeight] = contents.page(cursor, wantedPage, minChangeBytes);
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
-    this.#deferredPageWeight = page.next === ""
+    this.#deferredPageWeight = page.next === "" || isShort
       ? 0
       : Math.max(this.#deferredPageWeight + PAGE_RATIO * weight - pageWeight, 0);
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
