@@ -1,5 +1,5 @@
 import { awaitRestoredIndexes } from "../../src/cli/backup/load_command.ts";
-import { ROUTER } from "../../src/client/api/on_behalf.ts";
+import { ROUTER } from "../../src/client/api/options.ts";
 import { assertEquals } from "../assert.ts";
 
 /** The findings of each status in turn; `null` is silence. */

@@ -1,7 +1,6 @@
 // Faults that the product once had. Each replaces a method for one run, and the operator must find it.
 import { PaxosClient } from "../../src/client/client.ts";
-import { ClusterTracker } from "../../src/client/routing/cluster_tracker.ts";
-import { NodeList } from "../../src/client/routing/node_list.ts";
+import { ClusterTracker, NodeList } from "../../src/client/routing/cluster_tracker.ts";
 import { Bootstrap } from "../../src/node/membership/bootstrap.ts";
 import { CopyDetector } from "../../src/node/membership/copy_detector.ts";
 import { Identity } from "../../src/node/membership/identity.ts";

@@ -11,8 +11,8 @@ type Figure = readonly [phrase: string, file: string, declaration: string];
 const FIGURES: Readonly<Record<string, readonly Figure[]>> = {
   "docs/internals/protocol.md": [
     ["1 to 64 characters", "protocol/wire/client_shapes.ts", "requestId = text(64, 1);"],
-    ["within 50 ms", "client/transport/retry_timing.ts", "MIN_RETRY_MS = 50;"],
-    ["up to 500 ms", "client/transport/retry_timing.ts", "MAX_RETRY_MS = 500;"],
+    ["within 50 ms", "client/transport/timing.ts", "MIN_RETRY_MS = 50;"],
+    ["up to 500 ms", "client/transport/timing.ts", "MAX_RETRY_MS = 500;"],
     ["over 1,200 bytes", "system/net/datagram_socket.ts", "MAX_REMOTE_BYTES = 1200;"],
     ["× 2,048", "store/steps.ts", "POSITIONS = 2048;"],
     ["after 10 seconds", "protocol/wire/relay.ts", "HOLD_MS = 10_000;"],

@@ -11,7 +11,7 @@ import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { commandLine, unresponsiveMembers } from "../../client/diagnosis/findings.ts";
 import { askNodes } from "../../client/diagnosis/reports.ts";
-import { describeSecrets, secretUses } from "../../client/diagnosis/secret_uses.ts";
+import { describeSecrets, secretUses } from "../../client/diagnosis/credentials.ts";
 import { replaceFile } from "../shared/replace_file.ts";
 import { withProgramName } from "../shared/self.ts";
 import { fingerprintsOf, lockoutsAfter, secretsAfter, type Step, STEPS } from "./steps.ts";

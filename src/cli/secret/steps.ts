@@ -4,7 +4,7 @@ import { ReportedError } from "../../system/platform/errors.ts";
 import { fingerprintOf } from "../../system/security/encrypted.ts";
 import { newSecret, NONE, type Secrets } from "../../system/security/secret.ts";
 import { answersOf, type NodeReport } from "../../client/diagnosis/reports.ts";
-import { describeStaleKeyClient, staleKeyClientsOf } from "../../client/diagnosis/secret_uses.ts";
+import { describeStaleKeyClient, staleKeyClientsOf } from "../../client/diagnosis/credentials.ts";
 
 export const STEPS = {
   add: "first step: add a new secret, used only to decrypt for now",

@@ -1,5 +1,5 @@
 // Functions for commands that talk to a cluster.
-import { ROUTER } from "../../client/api/on_behalf.ts";
+import { ROUTER } from "../../client/api/options.ts";
 import {
   type CallOptions,
   type ClientOptions,

@@ -1,6 +1,6 @@
 // Runs the handler of an action, and turns what it does into the end of the attempt.
 import { within } from "../../system/platform/within.ts";
-import type { HeldClaim } from "./held_claim.ts";
+import type { HeldClaim } from "./claim_keeper.ts";
 import type { RunningAttempt } from "./types.ts";
 import { type AttemptEnd, isResultCall, MAX_ACTION_ERROR } from "../../machine/actions/worker_protocol.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";

@@ -1,8 +1,131 @@
-import { CLAIM_MS, MAX_ACTION_BATCH } from "../../machine/actions/worker_protocol.ts";
+// A worker's claims on actions: how long they last, their renewals and results, and who may claim a suspect.
+import {
+  type AttemptEnd,
+  type Claim,
+  CLAIM_MS,
+  MAX_ACTION_BATCH,
+  MAX_CLAIM_MS,
+} from "../../machine/actions/worker_protocol.ts";
+import { startSteadyTimer } from "../../system/platform/steady_timers.ts";
 import type { FailureKind } from "../api/outcomes.ts";
-import { BLOCK_MS, BlockMeter } from "./block_meter.ts";
-import { type HeldClaim, RENEW_MS } from "./held_claim.ts";
 import { endOfTurn, type Wakeup } from "./wakeup.ts";
+
+/** A renewal can time out, and the next still be in time. */
+export const RENEW_MS = CLAIM_MS / 5;
+/** The time that a handler has to stop before another worker can start. */
+export const MARGIN_MS = 1000;
+
+/** An action from its claim until the cluster knows how the attempt has ended. */
+export class HeldClaim {
+  /** Set once the handler has ended. */
+  end: AttemptEnd | null = null;
+  /** Set once the cluster has refused a batch with this end. */
+  isSentAlone = false;
+  /** Set once the cluster has refused this end, which may then wait for space or a right indefinitely. */
+  wasRefused = false;
+  isLost = false;
+  /** Set once this process has been too busy to renew it in time. */
+  wasStarved = false;
+  /** When it lapses, and when it would if the latest renewal took effect. */
+  #lapsesAtMs = -Infinity;
+  #askedUntilMs: number;
+  #askedAtMs: number;
+  #stopTimer = (): void => {};
+  readonly #controller = new AbortController();
+
+  constructor(readonly given: Claim, sentAtMs: number) {
+    this.#askedAtMs = sentAtMs;
+    this.#askedUntilMs = sentAtMs + CLAIM_MS;
+    this.renewed(this.#askedUntilMs);
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** Returns whether the time for its next renewal has run out within the last `ms`. */
+  hasMissedRenewal(ms: number): boolean {
+    const lateMs = performance.now() - (this.#askedUntilMs - MARGIN_MS);
+    return lateMs >= 0 && lateMs < ms;
+  }
+
+  /**
+   * Returns whether a renewal until this time is worth sending, and if so, expects it. Even a long claim is renewed
+   * often, because only the answer tells the worker of a cancellation.
+   */
+  startsRenewal(untilMs: number): boolean {
+    const nowMs = performance.now();
+    if (untilMs - this.#askedUntilMs < RENEW_MS && nowMs - this.#askedAtMs < RENEW_MS) return false;
+    this.#askedAtMs = nowMs;
+    this.#askedUntilMs = Math.max(untilMs, this.#askedUntilMs);
+    return true;
+  }
+
+  /** `untilMs` counts from when the request was sent, because the cluster's time cannot have begun earlier. */
+  renewed(untilMs: number): void {
+    this.#lapsesAtMs = Math.max(this.#lapsesAtMs, untilMs);
+    this.#stopTimer();
+    const lapse = (): void => this.abort("the claim of the action could not be renewed");
+    const leftMs = this.#lapsesAtMs - MARGIN_MS - performance.now();
+    if (leftMs <= 0) lapse();
+    else this.#stopTimer = startSteadyTimer(leftMs, lapse);
+  }
+
+  /** Lets the next look at the claims send another renewal. */
+  renewalFailed(): void {
+    this.#askedUntilMs = this.#lapsesAtMs;
+  }
+
+  abort(reason: string): void {
+    if (this.end === null) this.#controller.abort(new DOMException(reason, "AbortError"));
+  }
+
+  dispose(): void {
+    this.#stopTimer();
+  }
+}
+
+/** A shorter interval between two looks at the claims shows no block. */
+const BLOCK_MS = 1500;
+/** How long the worker must be busy without a block before it asks for ordinary claims again. */
+const FORGET_MS = 600_000;
+/** Each idle period counts up to this much, so that a worker with short jobs forgets after a hundred of them. */
+const IDLE_CREDIT_MS = FORGET_MS / 100;
+
+/**
+ * Learns how long handlers block the process, which can renew nothing meanwhile, and sizes the claims to outlast that.
+ */
+class BlockMeter {
+  #checkedAtMs = -Infinity;
+  #longestMs = 0;
+  #quietMs = 0;
+
+  /** The time since the last `check` or `restart`. */
+  get elapsedMs(): number {
+    return performance.now() - this.#checkedAtMs;
+  }
+
+  /** Call this when the worker stops being idle. */
+  restart(): void {
+    this.#quietMs += Math.min(this.elapsedMs, IDLE_CREDIT_MS);
+    this.#checkedAtMs = performance.now();
+  }
+
+  /** Call this from a frequent timer while the worker has claims. Returns how long it was blocked, or 0. */
+  check(): number {
+    const { elapsedMs } = this;
+    const blockedMs = elapsedMs < BLOCK_MS ? 0 : elapsedMs;
+    this.#quietMs = blockedMs > 0 ? 0 : this.#quietMs + elapsedMs;
+    this.#longestMs = this.#quietMs >= FORGET_MS ? 0 : Math.max(this.#longestMs, blockedMs);
+    this.#checkedAtMs = performance.now();
+    return blockedMs;
+  }
+
+  /** All handlers may resume in one turn of the event loop, and then compute one after the other. */
+  claimMsFor(handlers: number): number {
+    return Math.min(Math.ceil(CLAIM_MS + handlers * this.#longestMs), MAX_CLAIM_MS);
+  }
+}
 
 /** The pause after a call that has failed. */
 export const RETRY_MS = 500;
@@ -126,12 +249,12 @@ export class ClaimKeeper {
       return this.wakeup.notify();
     }
     const claim = batch[0]!;
-    const lacksRoom = reply.cause === "no_room";
-    if (batch.length > 1 && (lacksRoom || isRefused)) return batch.forEach((claim) => claim.isSentAlone = true);
-    claim.wasRefused ||= lacksRoom || isRefused;
+    const isStoreFull = reply.cause === "no_room";
+    if (batch.length > 1 && (isStoreFull || isRefused)) return batch.forEach((claim) => claim.isSentAlone = true);
+    claim.wasRefused ||= isStoreFull || isRefused;
     this.wakeup.notify();
-    // A failure can do without its text. A result keeps its claim until there is room, or the token has the right.
-    if (lacksRoom && claim.end!.error) claim.end = { ...claim.end, error: "" };
+    // A failure can do without its text. A result keeps its claim until the store has space, or the token has the right.
+    if (isStoreFull && claim.end!.error) claim.end = { ...claim.end, error: "" };
     else await this.wakeup.until(() => this.#isClosed, RETRY_MS);
   }
 }
@@ -139,4 +262,28 @@ export class ClaimKeeper {
 function batchesOf(claims: readonly HeldClaim[]): HeldClaim[][] {
   const length = Math.ceil(claims.length / MAX_ACTION_BATCH);
   return Array.from({ length }, (_, at) => claims.slice(at * MAX_ACTION_BATCH, (at + 1) * MAX_ACTION_BATCH));
+}
+
+/**
+ * The gate of the worker that is claiming or running a suspect. A crash ends all workers of a process, so they share
+ * it.
+ */
+let owner: SuspectGate | null = null;
+
+/** Lets a process run one suspect at a time, so that an action which crashes it cannot make another one fail. */
+export class SuspectGate {
+  #nextTryAtMs = -Infinity;
+
+  /** Returns whether the worker's next claim may take a suspect. If so, call `leave` once it has none. */
+  tryEnter(): boolean {
+    if (owner !== null || performance.now() < this.#nextTryAtMs) return false;
+    owner = this;
+    return true;
+  }
+
+  leave(hasTakenSuspect: boolean): void {
+    if (owner === this) owner = null;
+    // Without a pause, a busy worker would always have a claim under way, and keep the other workers out.
+    if (!hasTakenSuspect) this.#nextTryAtMs = performance.now() + RETRY_MS;
+  }
 }

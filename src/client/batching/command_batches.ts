@@ -1,8 +1,7 @@
 import { batchCommand } from "../../machine/run/call.ts";
 import type { BatchCommand, BatchResult } from "../../store/entry.ts";
-import type { CallOptions } from "../api/options.ts";
+import { type CallOptions, COMPLETES } from "../api/options.ts";
 import { COMMAND_FIELDS, proposeUpdate, proposeValue } from "../calls/writes.ts";
-import { COMPLETES } from "../api/on_behalf.ts";
 import { fromJson } from "../../common/json.ts";
 import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../store/limits.ts";
 import { judgeProposed } from "../transport/answers.ts";

@@ -1,5 +1,4 @@
-import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
-import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
+import { type CallOptions, COMPLETES, DEFAULT_TIMEOUT_MS, withTimeLeft } from "../api/options.ts";
 import { MAX_BATCH_CALLS } from "../../store/limits.ts";
 import { nextTurn } from "../../system/platform/steady_timers.ts";
 import type { Router } from "../routing/router.ts";

@@ -1,7 +1,6 @@
 // Sends the encoded calls of a state machine: alone, in batches once calls overlap, or as direct reads.
 import { queryTooLong } from "../../store/limits.ts";
-import { AT_LEAST } from "../api/on_behalf.ts";
-import type { CallOptions, WatchOptions } from "../api/options.ts";
+import { AT_LEAST, type CallOptions, type WatchOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import { CommandBatches } from "../batching/command_batches.ts";
 import { DirectReads } from "../batching/direct_reads.ts";

@@ -1,8 +1,5 @@
-import type { CompoundWrite } from "../api/on_behalf.ts";
-import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
-import type { LastRead } from "../leases/holder_writes.ts";
-import { Term, warnOfMisspeltTimeout } from "../leases/term.ts";
 import {
+  type CompoundWrite,
   type GetOptions,
   type ProposeOptions,
   refuseMisspeltTtl,
@@ -10,6 +7,9 @@ import {
   type UpdateOptions,
   type WatchOptions,
 } from "../api/options.ts";
+import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
+import type { LastRead } from "../leases/holder_writes.ts";
+import { Term, warnOfMisspeltTimeout } from "../leases/term.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError } from "../../store/limits.ts";

@@ -1,13 +1,13 @@
 // Read-modify-write with compare-and-set retries.
-import { withTimeLeft } from "../api/on_behalf.ts";
-import { writeTimeoutMs } from "../transport/large_writes.ts";
 import {
   DEFAULT_TIMEOUT_MS,
   type GetOptions,
   type ProposeOptions,
   readOptions,
   type UpdateOptions,
+  withTimeLeft,
 } from "../api/options.ts";
+import { writeTimeoutMs } from "../transport/timing.ts";
 import type { ProposeOutcome, UpdateOutcome } from "../api/outcomes.ts";
 import type { Claim, ClaimRead } from "../leases/claim.ts";
 import { OTHER_CLUSTER } from "./writes.ts";

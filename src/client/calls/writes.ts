@@ -2,8 +2,7 @@
 import { BRIEF_STATUS, type ClientResponse, type ProposeRequest, type StatusResult } from "../../protocol/requests.ts";
 import { idempotencyKeyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES, stepsTooLarge, tooLarge } from "../../store/limits.ts";
 import { isRenewal, type Step } from "../../store/steps.ts";
-import { callTimeoutOf, tokenIn } from "../api/on_behalf.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../api/options.ts";
+import { type CallOptions, callTimeoutOf, DEFAULT_TIMEOUT_MS, type ProposeOptions, tokenIn } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
@@ -16,7 +15,7 @@ import {
   type Verdict,
 } from "../transport/answers.ts";
 import type { BestResponse } from "../transport/failover.ts";
-import { largeBytesOf, writeTimeoutMs } from "../transport/large_writes.ts";
+import { largeBytesOf, writeTimeoutMs } from "../transport/timing.ts";
 
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";

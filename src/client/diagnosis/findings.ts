@@ -1,14 +1,19 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../client.ts";
 import { type Diagnostic, type DiagnosticKind, isStall } from "../../protocol/diagnostic.ts";
-import { timeNotices } from "./cluster_time.ts";
-import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
+import { statusFindingsOf, timeNotices } from "./usage.ts";
+import { COMPARE_CLUSTERS, splitOf, withDivergence } from "./clusters.ts";
 import { credentialNotices } from "./credentials.ts";
-import { diagnosticsOf } from "./diagnostics.ts";
-import { withDivergence } from "./divergence.ts";
-import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, silenceOf } from "./reports.ts";
+import {
+  type Answer,
+  answersOf,
+  brokenLinks,
+  diagnosticsOf,
+  membersOf,
+  type NodeReport,
+  silenceOf,
+} from "./reports.ts";
 import { quoted } from "../../system/platform/shell.ts";
-import { statusFindingsOf } from "./usage.ts";
 
 export interface Finding {
   /** Stable identifier, printed by `doctor --json`. */

@@ -1,9 +1,10 @@
 // Asks nodes for their status, and compares the answers.
-import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
-import { within } from "../../system/platform/within.ts";
 import { REACH_MS } from "../../node/status/health.ts";
-import type { Member } from "../../store/members.ts";
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import { isHeard, PING } from "../../protocol/requests.ts";
+import type { Member } from "../../store/members.ts";
+import { within } from "../../system/platform/within.ts";
+import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
 import { routerOf } from "../routing/router.ts";
 
 /** The status of a node; `null` if it does not answer. */
@@ -132,4 +133,9 @@ export function silenceOf(name: string, reports: readonly NodeReport[]): string 
 
 function wasAnsweredBy(status: StatusResult, peer: string): boolean {
   return status.peers.some(({ name, answers }) => name === peer && answers === true);
+}
+
+/** Returns every diagnostic, with the node that has reported it. */
+export function diagnosticsOf(reports: readonly NodeReport[]): (Diagnostic & { readonly by: string })[] {
+  return answersOf(reports).flatMap(({ name: by, troubles }) => troubles.map((problem) => ({ ...problem, by })));
 }

@@ -6,7 +6,7 @@ import { splitOf } from "./clusters.ts";
 import { backupSteps, type Finding } from "./findings.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { latest } from "./usage.ts";
-import { secretUses } from "./secret_uses.ts";
+import { secretUses } from "./credentials.ts";
 import { type Answer, answersOf, membersOf, type NodeReport } from "./reports.ts";
 
 /** Describes the quorum, the master, lagging nodes, versions and secrets. */

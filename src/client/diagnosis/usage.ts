@@ -1,7 +1,7 @@
-// Reports how full the store is, for `status` and `doctor`.
-import type { FindingReport } from "../../protocol/diagnostic.ts";
+// Reports how full the store is, and how far the cluster time is ahead, for `status` and `doctor`.
 import { fullness } from "../../node/status/capacity.ts";
 import { type StatusFinding, statusFindings, WRITE_REFUSED } from "../../node/status/findings.ts";
+import { type FindingReport, timeAheadNotice } from "../../protocol/diagnostic.ts";
 import { counted } from "../../system/platform/counted.ts";
 import type { Answer } from "./reports.ts";
 
@@ -57,4 +57,10 @@ export function statusFindingsOf(
 ): (FindingReport & { kind: typeof KINDS[keyof typeof KINDS]; node: string | null })[] {
   return shortages(answers).filter(({ level }) => level === wanted)
     .map(({ source, level: _, node, ...finding }) => ({ kind: KINDS[source], node, ...finding }));
+}
+
+/** Reports the largest lead, because each node extrapolates the cluster time by itself, and any may run a timer. */
+export function timeNotices(answers: readonly Answer[]): (FindingReport & { kind: "other"; node: null })[] {
+  const aheadMs = Math.max(0, ...answers.map(({ timeAheadMs = 0 }) => timeAheadMs));
+  return aheadMs > 0 ? [{ kind: "other", node: null, ...timeAheadNotice(aheadMs) }] : [];
 }

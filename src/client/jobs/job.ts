@@ -2,8 +2,14 @@ import type { ProposeOutcome } from "../client.ts";
 import { type Claim, type ClaimRead, fingerprintOf, foreignContent } from "../leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
 import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
-import type { JobOptions } from "./job_options.ts";
-import { belongsToOtherJob, type LastRead, recordOf } from "./last_read.ts";
+import {
+  belongsToOtherJob,
+  isSameRun,
+  type JobOptions,
+  type LastRead,
+  recordOf,
+  RunClassifier,
+} from "./run_classifier.ts";
 import {
   clearingNotice,
   futureRunNotice,
@@ -14,7 +20,6 @@ import {
 } from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
 import { formatRecord, formatTime, type JobRecord } from "./record.ts";
-import { isSameRun, RunClassifier } from "./run_classifier.ts";
 
 const SIGTERM = 15;
 

@@ -1,7 +1,7 @@
 // What jobs and services say about other holders.
 import type { ClaimRead } from "../leases/claim.ts";
 import type { Election } from "../leases/election.ts";
-import type { JobOptions } from "./job_options.ts";
+import type { JobOptions } from "./run_classifier.ts";
 import { formatTime, type JobRecord } from "./record.ts";
 
 /**

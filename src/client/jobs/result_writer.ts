@@ -1,8 +1,7 @@
 import type { ProposeOutcome } from "../client.ts";
 import type { Claim, ClaimRead } from "../leases/claim.ts";
 import type { Step } from "./contender.ts";
-import type { JobOptions } from "./job_options.ts";
-import { recordOf } from "./last_read.ts";
+import { type JobOptions, recordOf } from "./run_classifier.ts";
 import { formatRecord, type JobRecord, type RunId } from "./record.ts";
 
 /** Delay before retrying a read or write that timed out. */

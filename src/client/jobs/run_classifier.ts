@@ -1,4 +1,25 @@
+// Decides what the record under a job's key means for this invocation of the job.
+import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
+import type { ContenderOptions } from "./contender.ts";
 import { dueTime, type JobRecord, parseRecord } from "./record.ts";
+
+export interface JobOptions extends ContenderOptions, ClassifierOptions {
+  /**
+   * Whether `waitMs` is only the default. If so, the command may still start after it, once a dead holder's longer ttl
+   * has passed.
+   */
+  readonly stretchesWait?: boolean;
+  readonly name: string;
+  /** The same on all hosts of a job, and different for other jobs. Only its fingerprint is stored. */
+  readonly identity: string;
+  /**
+   * The identity that this job would have without `--job`. A host that was started without that option publishes this
+   * one.
+   */
+  readonly unlabelled?: string;
+  /** Random ID by which this process recognizes its own writes. */
+  readonly token: string;
+}
 
 const CLOCK_SKEW_MS = 60_000;
 /** A new run is rounded up to a second, after the time that its first read took. */
@@ -74,4 +95,26 @@ export class RunClassifier {
   isOlderThan({ run, ageMs }: JobRecord, ms: number, nowMs: number): boolean {
     return this.options.wallMs + nowMs > run.dueMs + this.options.onceMs + ageMs + ms + CLOCK_SKEW_MS;
   }
+}
+
+export interface LastRead {
+  readonly instanceNumber: number | null;
+  readonly record: JobRecord | null;
+  readonly status: RunStatus;
+  /** Whether the record is known to belong to a different job. */
+  readonly isOtherJob: boolean;
+  readonly claim: Claim | undefined;
+  readonly atMs: number;
+}
+
+/** A session that locks the key may keep the last record as its value, which then says nothing about the holder. */
+export function recordOf({ value, claim }: ClaimRead & { outcome: "value" }): JobRecord | null {
+  return value === null || claim?.keyLease !== undefined ? null : parseRecord(value);
+}
+
+export function belongsToOtherJob(record: JobRecord | null, claim: Claim | undefined, options: JobOptions): boolean {
+  if (record === null || claim?.fingerprint === undefined) return false;
+  const { token } = record.run;
+  const { identity, unlabelled = identity } = options;
+  return [identity, unlabelled].every((own) => fingerprintOf(own, token) !== claim.fingerprint);
 }

@@ -4,7 +4,7 @@ import { revisionOf } from "../../store/steps.ts";
 import { pause } from "../transport/call_timers.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
-import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
+import { BUSY_PAUSE_MS } from "../transport/timing.ts";
 
 /** How often a watcher asks while no node has room for it to wait. */
 const POLL_MS = 1000;

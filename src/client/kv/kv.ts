@@ -5,17 +5,23 @@ import { read } from "../calls/reads.ts";
 import { proposeSteps } from "../calls/writes.ts";
 import type { Router } from "../routing/router.ts";
 import { refusedRead, type Verdict } from "../transport/answers.ts";
-import { COMPLETES, withTimeLeft } from "../api/on_behalf.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refusePrefix, refuseRevision, refuseUnknown } from "../api/options.ts";
+import {
+  type CallOptions,
+  COMPLETES,
+  DEFAULT_TIMEOUT_MS,
+  refusePrefix,
+  refuseRevision,
+  refuseUnknown,
+  withTimeLeft,
+} from "../api/options.ts";
 import type { GetOutcome, ReadFailure } from "../api/outcomes.ts";
-import { writeTimeoutMs } from "../transport/large_writes.ts";
+import { BUSY_PAUSE_MS, writeTimeoutMs } from "../transport/timing.ts";
 import { pause } from "../transport/call_timers.ts";
 import type { ChangeSource } from "./change_cursor.ts";
 import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
 import { type Ask, Lists } from "./lists.ts";
 import { deleteInBatches, withoutStep } from "./prefix_deletion.ts";
-import { BUSY_PAUSE_MS } from "../transport/retry_timing.ts";
 import { KvWatch } from "./watch.ts";
 import type * as Kv from "./types.ts";
 

@@ -1,5 +1,5 @@
 // Reads keys, in pages if there are many.
-import { CALL_TIMEOUT, withTimeLeft } from "../api/on_behalf.ts";
+import { CALL_TIMEOUT, type CallOptions, DEFAULT_TIMEOUT_MS, refuseRevision, withTimeLeft } from "../api/options.ts";
 import type { ClientResponse, LeasesResult, ListedResult } from "../../protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import type { KeyChange } from "../../store/rows/changes.ts";
@@ -9,7 +9,6 @@ import { withValue } from "../../store/rows/row.ts";
 import { revisionAt, revisionOf, type Row } from "../../store/steps.ts";
 import { nodeTimeoutMs, refusedRead, type Verdict } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseRevision } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
 import { ChangeCursor, type ChangeSource, type Stall, type Stop } from "./change_cursor.ts";

@@ -2,7 +2,7 @@
 import { instanceOf } from "../../store/steps.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
-import { BUSY_PAUSE_MS, WATCH_MS } from "../transport/retry_timing.ts";
+import { BUSY_PAUSE_MS, WATCH_MS } from "../transport/timing.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
 import { gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
 import type { Router } from "../routing/router.ts";

@@ -1,9 +1,8 @@
 // Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from
 // data.
-import { withTimeLeft } from "../api/on_behalf.ts";
+import { DEFAULT_TIMEOUT_MS, type GetOptions, withTimeLeft } from "../api/options.ts";
 import { toBase64 } from "../kv/encoding.ts";
 import type { KvClient } from "../kv/kv.ts";
-import { DEFAULT_TIMEOUT_MS, type GetOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { ValueCalls } from "../calls/update.ts";
 import { OTHER_CLUSTER } from "../calls/writes.ts";

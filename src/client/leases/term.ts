@@ -1,8 +1,7 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
 import { platform } from "../../system/platform/platform.ts";
 import { excerptOf, MAX_KEY_UNITS } from "../../store/limits.ts";
-import { COMPLETES } from "../api/on_behalf.ts";
-import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
+import { COMPLETES, DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { WatchEvent } from "../api/outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../calls/update.ts";
 import { within } from "../../system/platform/within.ts";

@@ -12,18 +12,26 @@ import { sleep } from "../../system/platform/steady_timers.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { randomClientName } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
-import { BEFORE_RETRY, COMPLETES, ON_PAUSE, ROUTER, withTimeLeft } from "../api/on_behalf.ts";
-import { type CallOptions, type ClientOptions, DEFAULT_TIMEOUT_MS, type UrlOptions } from "../api/options.ts";
+import {
+  BEFORE_RETRY,
+  type CallOptions,
+  type ClientOptions,
+  COMPLETES,
+  DEFAULT_TIMEOUT_MS,
+  ON_PAUSE,
+  ROUTER,
+  type UrlOptions,
+  withTimeLeft,
+} from "../api/options.ts";
 import type { OutcomeCode } from "../api/outcomes.ts";
 import { type Judge, localAddress, type Verdict } from "../transport/answers.ts";
 import { pause } from "../transport/call_timers.ts";
 import { Exchange, type Pending, type Question, type Transport } from "../transport/exchange.ts";
 import { type BestResponse, Failover, type FailoverListener, type FailoverOptions } from "../transport/failover.ts";
 import { LongTask } from "../transport/long_task.ts";
-import { isLongPoll } from "../transport/retry_timing.ts";
+import { isLongPoll } from "../transport/timing.ts";
 import { SocketTransport } from "../transport/socket_transport.ts";
-import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
-import { NodeList } from "./node_list.ts";
+import { ClusterTracker, NodeList, SURVEY_MS } from "./cluster_tracker.ts";
 import { SessionPool } from "./sessions.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */

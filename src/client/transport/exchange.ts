@@ -7,7 +7,7 @@ import type { Connection } from "../../system/net/connection.ts";
 import type { AuthFailure } from "../../system/security/auth_failures.ts";
 import type { LocalNode } from "../api/local_node.ts";
 import { CallTimers } from "./call_timers.ts";
-import { isLongPoll, MIN_RETRY_MS, queryNameOf, RetryTiming, type Work, workOf } from "./retry_timing.ts";
+import { isLongPoll, MIN_RETRY_MS, queryNameOf, RetryTiming, type Work, workOf } from "./timing.ts";
 
 /** A request that takes this long suggests that the cluster has moved. */
 const LATE_MS = 1000;

@@ -3,7 +3,7 @@ import type { ClientResponse, RedirectedResult } from "../../protocol/requests.t
 import { codeOf, isDenial, type Judge, type Verdict } from "./answers.ts";
 import { pause } from "./call_timers.ts";
 import type { Caller, Exchange, Pending, Question } from "./exchange.ts";
-import { isLongPoll, workOf } from "./retry_timing.ts";
+import { isLongPoll, workOf } from "./timing.ts";
 import { Upload } from "./upload.ts";
 
 /** How long to wait for a final response after an inconclusive one. */

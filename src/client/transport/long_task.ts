@@ -2,7 +2,7 @@ import { platform } from "../../system/platform/platform.ts";
 import { nodeTimeoutMs } from "./answers.ts";
 import type { Question } from "./exchange.ts";
 import type { BestResponse } from "./failover.ts";
-import { isLongPoll } from "./retry_timing.ts";
+import { isLongPoll } from "./timing.ts";
 
 /** How many timeouts a request may take without a sign of a quorum. */
 const SILENT_TIMEOUTS = 2;

@@ -7,8 +7,7 @@ import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../..
 import { fingerprintIn, type MessageSecurity, PLAIN, type Protection } from "../../system/security/message_security.ts";
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
 import type { Exchange, Pending } from "./exchange.ts";
-import { largeBytesOf } from "./large_writes.ts";
-import { WATCH_MS } from "./retry_timing.ts";
+import { largeBytesOf, WATCH_MS } from "./timing.ts";
 
 type RefusedResponse = Parameters<typeof parseAuthFailure>[0];
 

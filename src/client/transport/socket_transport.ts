@@ -11,8 +11,7 @@ import type { AuthFailure } from "../../system/security/auth_failures.ts";
 import type { MessageSecurity } from "../../system/security/message_security.ts";
 import { ConnectionMonitor, isRead, mayBeDuplicate, SecretMonitor } from "./socket_monitors.ts";
 import type { Exchange, Pending, Transport } from "./exchange.ts";
-import { LARGE_BYTES } from "./large_writes.ts";
-import { MAX_QUERY_NAMES } from "./retry_timing.ts";
+import { LARGE_BYTES, MAX_QUERY_NAMES } from "./timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
 const MAX_UNANSWERED = 2;

@@ -1,7 +1,7 @@
 import { type ClientResponse, hasQuorum, type StatusResult } from "../../protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
 import type { Caller, Exchange, Pending, Question } from "./exchange.ts";
-import { slowWriteMs } from "./large_writes.ts";
+import { slowWriteMs } from "./timing.ts";
 
 /** How long a node with a large write has to report its status. That request queues behind the write. */
 const PROBE_MS = 1500;

@@ -1,4 +1,4 @@
-import { tokenIn } from "../../client/api/on_behalf.ts";
+import { tokenIn } from "../../client/api/options.ts";
 import { judgeValue, nodeTimeoutMs } from "../../client/transport/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../../client/client.ts";
 import { InFlightMap } from "../../common/in_flight_map.ts";

@@ -1,5 +1,5 @@
 // `/commands/NAME` and `/queries/NAME`: the calls of a state machine.
-import { onBehalfOf } from "../../client/api/on_behalf.ts";
+import { onBehalfOf } from "../../client/api/options.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
 import { fromJson } from "../../common/json.ts";
 import { looksBuiltIn } from "../../machine/run/built_ins.ts";

@@ -1,5 +1,5 @@
 // `/queries/NAME?after=ETAG`: a long poll for a changed answer.
-import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "../../client/calls/live_answers.ts";
+import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "../../client/calls/live_query.ts";
 import { routerOf } from "../../client/routing/router.ts";
 import type { Access } from "./access/access.ts";
 import { originalTag, type Requester, RequestError } from "./requests.ts";

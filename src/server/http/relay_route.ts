@@ -1,6 +1,6 @@
 // Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches
 // them all.
-import { isLongPoll, workOf } from "../../client/transport/retry_timing.ts";
+import { isLongPoll, workOf } from "../../client/transport/timing.ts";
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import { addText } from "../../store/rows/digest.ts";
 import { MAX_UPDATE_BYTES } from "../../store/limits.ts";

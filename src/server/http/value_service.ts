@@ -1,6 +1,6 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
-import { largeBytesOf, writeTimeoutMs } from "../../client/transport/large_writes.ts";
+import { largeBytesOf, writeTimeoutMs } from "../../client/transport/timing.ts";
 import { isQuery } from "../../machine/run/call.ts";
 import { ALL_VALUES, keyError, tooLarge } from "../../store/limits.ts";
 import { instanceOf } from "../../store/steps.ts";

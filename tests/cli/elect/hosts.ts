@@ -4,7 +4,7 @@ import type { Log } from "../../../src/client/jobs/contender.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import { Job } from "../../../src/client/jobs/job.ts";
-import type { JobOptions } from "../../../src/client/jobs/job_options.ts";
+import type { JobOptions } from "../../../src/client/jobs/run_classifier.ts";
 import { Service, type ServiceOptions } from "../../../src/client/jobs/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Volume } from "../../operator/volume.ts";

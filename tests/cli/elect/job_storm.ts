@@ -3,7 +3,7 @@ import type { ProposeOutcome } from "../../../src/client/client.ts";
 import type { Claim } from "../../../src/client/leases/claim.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job } from "../../../src/client/jobs/job.ts";
-import type { JobOptions } from "../../../src/client/jobs/job_options.ts";
+import type { JobOptions } from "../../../src/client/jobs/run_classifier.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 

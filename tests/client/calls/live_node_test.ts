@@ -1,5 +1,5 @@
 // A client's live queries run at one node, and leave it if it fails. Real servers, in virtual time.
-import { LiveNode } from "../../../src/client/calls/live_node.ts";
+import { LiveNode } from "../../../src/client/calls/live_query.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Exchange } from "../../../src/client/transport/exchange.ts";
 import { openLocalClient } from "../../../src/embed/own_node.ts";

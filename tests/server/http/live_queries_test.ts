@@ -1,8 +1,7 @@
 // Live queries on real nodes: in the client, over HTTP and in `paxos watch`.
 import { CallError, PaxosClient } from "../../../src/client/client.ts";
 import { queryAdvice } from "../../../src/cli/watch/watch.ts";
-import { LiveNode } from "../../../src/client/calls/live_node.ts";
-import { namesQuery } from "../../../src/client/calls/live_query.ts";
+import { LiveNode, namesQuery } from "../../../src/client/calls/live_query.ts";
 import { routerOf } from "../../../src/client/routing/router.ts";
 import { collection, machine, Refusal } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";

@@ -2,7 +2,7 @@ import type { HttpAccess } from "../../../system/config/configuration.ts";
 import { ConfigurationError } from "../../../system/platform/errors.ts";
 import { RELOAD_INTERVAL_MS } from "../../../system/security/secret_file.ts";
 import type { RelayReply } from "../../../protocol/wire/relay.ts";
-import type { NodeList } from "../../routing/node_list.ts";
+import type { NodeList } from "../../routing/cluster_tracker.ts";
 import { checkedUrl, type Credentials, credentialsOf } from "./credentials.ts";
 import { type Failure, type Post, Poster } from "./poster.ts";
 

@@ -2,7 +2,7 @@ import type { ClientResult } from "../../../protocol/requests.ts";
 import type { AuthFailure } from "../../../system/security/auth_failures.ts";
 import { HOLD_MS } from "../../../protocol/wire/relay.ts";
 import type { Exchange, Pending, Transport } from "../exchange.ts";
-import { largeBytesOf, slowWriteMs } from "../large_writes.ts";
+import { largeBytesOf, slowWriteMs } from "../timing.ts";
 import { type Endpoint, Endpoints, isAboutRequest } from "./endpoints.ts";
 import type { Failure } from "./poster.ts";
 

@@ -1,4 +1,4 @@
-import { onBehalfOf } from "../../../client/api/on_behalf.ts";
+import { onBehalfOf } from "../../../client/api/options.ts";
 import type { Token } from "../../../system/security/token.ts";
 import { isCommand, isQuery } from "../../../machine/run/call.ts";
 import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";

@@ -1,4 +1,4 @@
-import { BEFORE_RETRY, ON_PAUSE } from "../../../client/api/on_behalf.ts";
+import { BEFORE_RETRY, ON_PAUSE } from "../../../client/api/options.ts";
 import type { Release } from "../pool.ts";
 import type { Requester } from "../requests.ts";
 import { NotSent } from "./token_limits.ts";
