@@ -19,7 +19,7 @@ import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
-import { checksumText } from "../../src/node/replication/checksum.ts";
+import { checksumText } from "../../src/node/replication/state_checksums.ts";
 import { fnv1a } from "../../src/common/hash.ts";
 import { MAX_QUOTA_BYTES } from "../../src/store/limits.ts";
 import { serverOf } from "../bench/versions.ts";

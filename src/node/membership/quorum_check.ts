@@ -38,7 +38,7 @@ export class QuorumCheck {
       this.#asked.set(name, { times: times + 1, atMs });
       if (times + 1 >= MAX_UNANSWERED) this.#unreachable.add(name);
     }
-    this.review();
+    if (this.#unreachable.size > 0) this.review();
   }
 
   /** Starts probing if no majority is reachable. Call it after a membership change. */

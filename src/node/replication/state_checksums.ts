@@ -8,7 +8,7 @@
 //
 // States of this node:
 // - Taking part: to withdrawn when it is outvoted.
-// - Withdrawn (`#outvotedAt` is set): it exchanges only heartbeats and polls, also after a restart. It returns only if
+// - Withdrawn (`outvotedAt` is set): it exchanges only heartbeats and polls, also after a restart. It returns only if
 //   so many nodes have withdrawn that no quorum would be left.
 //
 // States of a peer (`#differences`):
@@ -22,10 +22,10 @@
 import type { Hello, PeerMessage, StateChecksum } from "../../protocol/messages.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
-import type { NodeState } from "../node_state.ts";
-import { checksumText } from "./checksum.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
+import type { Snapshot } from "../../store/chain_state.ts";
+import type { NodeState } from "../node_state.ts";
 
 /** How many instances lie between two checksums at most. */
 export const CHECKSUM_INSTANCES = 1024;
@@ -60,6 +60,8 @@ const RECOVERY_ADVICE = "choose the node whose state to keep; stop all nodes; " 
 
 /** A peer's state differs from this node's. */
 interface Difference {
+  /** The storage ID that differed. The difference says nothing about one that replaces it. */
+  readonly memory: string;
   /** The latest instance whose checksums differed. */
   readonly instanceNumber: number;
   readonly sinceMs: number;
@@ -74,10 +76,11 @@ interface Difference {
  * @internal
  */
 export class StateChecksums {
+  /** The instance after which a majority had another state than this node, while the node has withdrawn. */
+  outvotedAt: number | undefined;
   #kept: StateChecksum[] = [];
   /** By peer, until a later comparison succeeds. */
   readonly #differences = new Map<string, Difference>();
-  #outvotedAt: number | undefined;
   #instanceAtLastInterval = 0;
   /** What the last extra checksum still owes to the budget of `QUIET_UNITS`. The next one waits for 0. */
   #unitsOverBudget = 0;
@@ -96,19 +99,14 @@ export class StateChecksums {
     return this.#kept.at(-1);
   }
 
-  /** The instance after which a majority had another state than this node, while the node has withdrawn. */
-  get outvotedAt(): number | undefined {
-    return this.#outvotedAt;
-  }
-
   /** Restores the verdict. */
   restore({ outvotedAt }: NodeState): void {
-    this.#outvotedAt = outvotedAt;
+    this.outvotedAt = outvotedAt;
   }
 
   /** Returns whether the message may be sent or received. An outvoted node exchanges only heartbeats and polls. */
   allows(message: PeerMessage): boolean {
-    if (this.#outvotedAt === undefined) return true;
+    if (this.outvotedAt === undefined) return true;
     return ["hello", "probe", "position_request", "position"].includes(message.type);
   }
 
@@ -176,16 +174,22 @@ export class StateChecksums {
    * Compares the checksums in the peer's latest heartbeat with this node's, and looks for a verdict on all differences.
    */
   compare(name: string): void {
-    if (this.#outvotedAt !== undefined) return this.#resumeIfNeeded(this.#outvotedAt);
+    if (this.outvotedAt !== undefined) return this.#resumeIfNeeded(this.outvotedAt);
     const theirs = this.#sumsOf(name);
     const own = this.#kept.findLast(({ instanceNumber }) => theirs.has(instanceNumber));
     if (own === undefined) return;
     if (own.sum === theirs.get(own.instanceNumber)) this.#differences.delete(name);
     else {
-      const known = this.#differences.get(name) ?? { sinceMs: this.node.env.now(), isOutvoted: false };
+      const memory = this.node.state.members.seatOf(name);
+      const known = this.#differenceOf(name) ?? { memory, sinceMs: this.node.env.now(), isOutvoted: false };
       this.#differences.set(name, { ...known, instanceNumber: own.instanceNumber });
     }
     if (this.#differences.size > 0) this.#findOutvoted();
+  }
+
+  #differenceOf(name: string): Difference | undefined {
+    const difference = this.#differences.get(name);
+    return difference?.memory === this.node.state.members.seatOf(name) ? difference : undefined;
   }
 
   /** Finds the latest instance at which a majority agrees, and marks the nodes that differ from it. */
@@ -212,7 +216,7 @@ export class StateChecksums {
   }
 
   #withdraw(instanceNumber: number): void {
-    this.#outvotedAt = instanceNumber;
+    this.outvotedAt = instanceNumber;
     this.#differences.clear();
     this.node.out.put({ kind: "trouble", text: this.verdict! });
     this.node.out.setTimer("outvoted", 0);
@@ -230,7 +234,7 @@ export class StateChecksums {
       return theirs > outvotedAt || (theirs === outvotedAt && name > self);
     };
     if (members.hasQuorum(remains)) return;
-    this.#outvotedAt = undefined;
+    this.outvotedAt = undefined;
     const text = `node ${self} votes and serves again: so many nodes differ that no quorum would be left`;
     out.put({ kind: "trouble", text });
     this.heartbeats.renew();
@@ -273,13 +277,13 @@ export class StateChecksums {
 
   /** Why this node has withdrawn, and what to do; `null` unless it is outvoted. */
   get verdict(): string | null {
-    return this.#outvotedAt === undefined ? null : outvoted(this.node.name, this.#outvotedAt, true).text;
+    return this.outvotedAt === undefined ? null : outvoted(this.node.name, this.outvotedAt, true).text;
   }
 
   /** This node's verdict, the lack of a majority, or one diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
     const { name: self, peers } = this.node;
-    if (this.#outvotedAt !== undefined) return [outvoted(self, this.#outvotedAt, true)];
+    if (this.outvotedAt !== undefined) return [outvoted(self, this.outvotedAt, true)];
     const divergedAt = this.#divergedAt();
     if (divergedAt !== undefined) {
       const text =
@@ -289,7 +293,7 @@ export class StateChecksums {
     }
     return peers.flatMap((name): Diagnostic[] => {
       const hello = this.#helloOf(name);
-      const difference = this.#differences.get(name);
+      const difference = this.#differenceOf(name);
       if (hello?.outvotedAt !== undefined) return [outvoted(name, hello.outvotedAt, true)];
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;
@@ -324,4 +328,24 @@ function outvoted(name: string, instanceNumber: number, hasWithdrawn: boolean): 
     (hasWithdrawn ? `, so ${name} no longer votes or serves clients` : "");
   const next = `stop node ${name}, move its state file away, and start it again. ${MACHINE_ADVICE}`;
   return diagnostic("outvoted", name, text, next);
+}
+
+/** Returns the text to hash for a summary, whose digest stands for the keys. It is part of the protocol. */
+export function checksumText(summary: Snapshot): string {
+  // At the same instance, a node that has applied no entry since its upgrade has a lower `version` than its peers.
+  const { members, sessions, version: _version, refusalCodes: _codes, refusalData: _data, ...rest } = summary;
+  // The address of a member that was never admitted comes from each node's own configuration.
+  const seats = [members.members, members.removed]
+    .map((list) => list.map((member) => member.memory === null ? { ...member, address: "" } : member));
+  // Leave out the text, code and data of results, so that rewording one does not get a node outvoted.
+  const outcomes = sessions.map((session) => typeof session[5] === "string" ? session.slice(0, 5) : session);
+  // The order of an object's keys depends on whether the node built or received it.
+  return JSON.stringify([outcomes, withSortedKeys([seats, rest])]);
+}
+
+function withSortedKeys(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(withSortedKeys);
+  const fields = Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1);
+  return Object.fromEntries(fields.map(([key, field]) => [key, withSortedKeys(field)]));
 }

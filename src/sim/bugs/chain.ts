@@ -10,7 +10,7 @@ import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
 import { withParts } from "../world/with_parts.ts";
 
-/** No transfer fetches the keys of an old snapshot, so the node takes only its head and keeps its own keys. */
+/** No transfer fetches the keys of an old snapshot, so the node takes only its summary and keeps its own keys. */
 const installsOldSnapshot: Slip = (Base) =>
   class SnapshotRollbackNode extends Base {
     override catchUp(from: string, message: SnapshotMessage): void {

@@ -81,8 +81,8 @@ export function wholeStateOf(node: ReplicatedValue): NodeState {
 export function wholeSavedState(saved: NodeState, files: SegmentFiles): NodeState {
   if (saved.log === undefined) return saved;
   const state = withContents(saved, files);
-  const { digest: _, [MISSING]: missing, ...head } = state.snapshot as Summary;
+  const { digest: _, [MISSING]: missing, ...summary } = state.snapshot as Summary;
   const { rows, leases } = missing as Contents;
-  const store = head.store && { store: { ...head.store, leases: leases.list } };
-  return { ...state, snapshot: { ...head, machine: rows.list, ...store } };
+  const store = summary.store && { store: { ...summary.store, leases: leases.list } };
+  return { ...state, snapshot: { ...summary, machine: rows.list, ...store } };
 }

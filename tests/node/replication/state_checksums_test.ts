@@ -1,6 +1,6 @@
 // Replicas whose states differ.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import { checksumText } from "../../../src/node/replication/checksum.ts";
+import { checksumText } from "../../../src/node/replication/state_checksums.ts";
 import type { Entry } from "../../../src/store/entry.ts";
 import { fnv1a } from "../../../src/common/hash.ts";
 import type { Snapshot } from "../../../src/store/chain_state.ts";
