@@ -5,7 +5,7 @@ import { keyValueOf } from "../../store/rows/row.ts";
 import type { KeyValue } from "../../store/steps.ts";
 import type { Access } from "../http/access/access.ts";
 import { hasCopy } from "../http/node_view.ts";
-import type { StoreOptions } from "../http/store.ts";
+import { readEntry, type StoreOptions } from "../http/store.ts";
 import { commit, type Committed, failureOf } from "./protocol.ts";
 
 /** Like `commit`. If a dead holder blocks a lock, it tries again with a step that first deletes that key. */
@@ -47,8 +47,8 @@ async function revisionOfDeadHolder(access: Access, key: string): Promise<number
   return found && keyLeaseOf(found) === undefined && !mayBeAlive(options, found) ? found.revision : null;
 }
 
-async function readKey({ reads }: StoreOptions, key: string): Promise<KeyValue | undefined> {
-  const found = await reads.entry(key, false);
+async function readKey(options: StoreOptions, key: string): Promise<KeyValue | undefined> {
+  const found = await readEntry(options, key, false);
   if (found.outcome !== "value") throw failureOf(found);
   const [entry] = found.entries;
   return entry && { ...entry, value: entry.text ?? "" };

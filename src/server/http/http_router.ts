@@ -11,7 +11,6 @@ import { TokenLimits } from "./access/token_limits.ts";
 import { admit } from "./admission.ts";
 import type { Certificate, Exchange } from "./connections/exchange.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
-import { DirectReads } from "./direct_reads.ts";
 import type { HttpAddress } from "./http_address.ts";
 import { LongPolls } from "./long_polls.ts";
 import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
@@ -85,10 +84,10 @@ export class HttpRouter {
       isInTouch: () => observed.node.execution.health.isInTouch,
       connect: (receive) => observed.connect(receive),
     };
-    return new HttpRouter(options, await openOwnClient(configuration, localNode, observed.hostname), localNode);
+    return new HttpRouter(options, await openOwnClient(configuration, localNode, observed.hostname));
   }
 
-  private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
+  private constructor(options: HttpOptions, readonly client: PaxosClient) {
     const { feed, address, name, configuration, certificate, audit, observed } = options;
     const hasSecret = configuration.secretFile !== undefined;
     const tokens = options.tokens ?? (hasSecret ? NO_TOKENS : undefined);
@@ -104,7 +103,6 @@ export class HttpRouter {
     const limits = options.tokens ? new TokenLimits(node, options.tokens, refusals) : null;
     this.#store = {
       client,
-      reads: new DirectReads(localNode, client, TIMEOUT_MS),
       name,
       node,
       polls: new LongPolls(node, quorum, stopping, shares.polls),
@@ -157,7 +155,6 @@ export class HttpRouter {
     this.#options.feed.close();
     await closeServers();
     this.#gate.rules.limits?.close();
-    this.#store.reads.close();
     this.client.close();
   }
 

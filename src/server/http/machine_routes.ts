@@ -13,7 +13,7 @@ import { allowOnly } from "./parameters.ts";
 import { pollQuery } from "./query_polls.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseJson, RequestError } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "./responses.ts";
-import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts";
+import { type ReadFailure, readFailureResponse, readOptions, writeResponse } from "./store.ts";
 import { refuseConditions } from "./store_routes.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
@@ -42,11 +42,15 @@ export const queryRoute: Route = async (access, request, { pathname, searchParam
   const name = nameOf(access, pathname);
   const argument = new TextEncoder().encode(query.get("argument") ?? "");
   const key = bound(request, encodeCall(name, argument, "?argument, in which text needs quotes,"));
-  const { reads } = access.get(key);
+  const store = access.get(key);
   const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
   if (query.has("after")) return await pollQuery(access, request, key, query.get("after")!, failureResponse);
-  const found = await reads.text(key, query.has("local"), access.callOptions);
+  const found = await store.client.getOrQuery({
+    key,
+    ...readOptions(store, query.has("local")),
+    ...access.callOptions,
+  });
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
   return failureResponse(found);
 };

@@ -1,5 +1,4 @@
-// All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of
-// `DirectReads`.
+// All that HTTP and Consul's API know of the local node. Their requests go through their client.
 import type { LocalNode } from "../../client/api/local_node.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { ValueResult } from "../../protocol/requests.ts";

@@ -35,7 +35,7 @@ function entriesOf(rows: readonly Row[]): KvEntry[] {
 
 /** The option that makes `kv.list` decode its rows in slices. */
 export const IN_SLICES: Decoding = {
-  [DECODE]: async (rows) => (await mapSlices(rows, entriesOf)).flat(),
+  [DECODE]: async (rows) => rows.length <= SLICE_ITEMS ? entriesOf(rows) : (await mapSlices(rows, entriesOf)).flat(),
 };
 
 const NO_BYTES = new Uint8Array();

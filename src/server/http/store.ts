@@ -7,10 +7,10 @@ import type {
   ProposeOutcome,
   RefusalCause,
 } from "../../client/client.ts";
+import type { CallOptions } from "../../client/api/options.ts";
 import type { ReadFailure } from "../../client/api/outcomes.ts";
 import { excerptOf } from "../../store/limits.ts";
 import { instanceOf, revisionAt } from "../../store/steps.ts";
-import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
 import { type LongPolls, mayBeForeign } from "./long_polls.ts";
 import type { NodeView } from "./node_view.ts";
@@ -29,7 +29,6 @@ export const LONG_POLL_MS = 45_000;
 
 export interface StoreOptions {
   readonly client: PaxosClient;
-  readonly reads: DirectReads;
   /** The local node. */
   readonly name: string;
   readonly node: NodeView;
@@ -94,7 +93,7 @@ export function readKeys<View>(
   query: KeyQuery<View>,
   wait: Wait | null = null,
 ): Promise<Rendered<View> | ReadFailure | "timeout" | "busy"> {
-  const { reads, polls } = options;
+  const { polls } = options;
   const { key, prefix, keysOnly = false, local = false, page, viewId } = query;
   const isScanned = wait !== null && query.whenTooLarge !== undefined;
   const readId = prefix
@@ -103,7 +102,7 @@ export function readKeys<View>(
   const read = prefix
     ? () => readPrefix(options, query, isScanned)
     : () =>
-      reads.entry(key, local, keysOnly).then<Rendered<View> | ReadFailure>((found) =>
+      readEntry(options, key, local, keysOnly).then<Rendered<View> | ReadFailure>((found) =>
         found.outcome === "value" ? rendered(query, found) : found
       );
   if (wait === null) return polls.read(readId, read);
@@ -112,6 +111,20 @@ export function readKeys<View>(
     (found.revision !== wait.after && mayBeForeign(instanceOf(wait.after), found.nodeInstanceNumber, local));
   return polls.until({ key, prefix, local, readId, read, isNew, ...wait })
     .then((found) => found === "cut_off" ? CUT_OFF : found);
+}
+
+/** Returns the options of a read through the client. A `local` one goes only to this node. */
+export function readOptions({ name }: StoreOptions, local: boolean): CallOptions & { local?: true } {
+  return local ? { timeoutMs: TIMEOUT_MS, local, node: name } : { timeoutMs: TIMEOUT_MS };
+}
+
+export function readEntry(
+  options: StoreOptions,
+  key: string,
+  local: boolean,
+  keysOnly = false,
+): ReturnType<PaxosClient["kv"]["get"]> {
+  return options.client.kv.get(key, Object.assign(readOptions(options, local), IN_SLICES, { keysOnly }));
 }
 
 function rendered<View>(
@@ -129,12 +142,13 @@ function rendered<View>(
  * are then read page by page to find the list's revision, which a long poll needs to detect a change.
  */
 async function readPrefix<View>(
-  { client, name }: StoreOptions,
+  store: StoreOptions,
   query: KeyQuery<View>,
   isScanned: boolean,
 ): Promise<Rendered<View> | ReadFailure> {
-  const { key, keysOnly = false, local, page, whenTooLarge } = query;
-  const options = { ...page, ...IN_SLICES, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
+  const { client } = store;
+  const { key, keysOnly = false, local = false, page, whenTooLarge } = query;
+  const options = { ...page, ...IN_SLICES, keysOnly, ...readOptions(store, local) };
   const found = await client.kv.list(key, { ...options, atomic: true });
   if (found.outcome === "value") return rendered(query, found);
   if (whenTooLarge === undefined || found.outcome !== "refused" || found.cause !== "too_large") return found;

@@ -1,7 +1,6 @@
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { largeBytesOf, writeTimeoutMs } from "../../client/transport/timing.ts";
-import { isQuery } from "../../machine/run/call.ts";
 import { ALL_VALUES, keyError, tooLarge } from "../../store/limits.ts";
 import { instanceOf } from "../../store/steps.ts";
 import {
@@ -25,8 +24,10 @@ import { type Body, type HttpResponse, notAllowed, notModified, text, TRY_AGAIN 
 import {
   CUT_OFF,
   LONG_POLL_MS,
+  readEntry,
   type ReadFailure,
   readFailureResponse,
+  readOptions,
   type StoreOptions,
   TIMEOUT_MS,
   TOO_MANY_POLLS,
@@ -35,7 +36,6 @@ import {
 import { entryToJson } from "./store_json.ts";
 import type { Access } from "./access/access.ts";
 import { type Write, writeKey } from "./writes.ts";
-import { attributesOf } from "../../store/rows/row.ts";
 
 /** The representations of a value. */
 const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };
@@ -113,7 +113,7 @@ export class ValueService {
     const { node, stopping } = this.options;
     // On its own, a node cannot tell an instance that it has yet to learn from a revision or another cluster's ETag.
     const isAmbiguous = () => source.isLocal && source.key !== ALL_VALUES && after >= node.instanceNumber;
-    let writtenAt = isAmbiguous() ? await this.#instanceOfRevision(source, after, await this.#sharedGet(source)) : null;
+    let writtenAt = isAmbiguous() ? instanceOfRevision(after, await this.#sharedGet(source)) : null;
     if (writtenAt === null) {
       // If `after` is ambiguous, end the wait early enough to leave time for the quorum read below.
       let found = await this.#waitForChange(source, after, requester, LONG_POLL_MS - (isAmbiguous() ? TIMEOUT_MS : 0));
@@ -130,7 +130,7 @@ export class ValueService {
         const current = await this.#sharedGet({ ...source, isLocal: false });
         if (current.outcome === "value" && after >= current.nodeInstanceNumber) return current;
       }
-      writtenAt = await this.#instanceOfRevision(source, after, found);
+      writtenAt = instanceOfRevision(after, found);
       if (writtenAt === null) return found;
     }
     const found = await this.#waitForChange(source, writtenAt, requester);
@@ -155,15 +155,6 @@ export class ValueService {
     return isNew();
   }
 
-  /** Returns the instance of the value if `after` is its revision instead of an ETag; otherwise `null`. */
-  async #instanceOfRevision(source: Source, after: number, found: Found | string): Promise<number | null> {
-    if (typeof found === "string" || found.outcome !== "value" || found.instanceNumber !== instanceOf(after)) {
-      return null;
-    }
-    const exact = await this.#sharedGet({ ...source, format: "binary" });
-    return exact.outcome === "value" && exact.revision === after ? found.instanceNumber : null;
-  }
-
   #reader({ key, format, isLocal }: Source): { readId: string; read: () => Promise<Found> } {
     return { readId: `get ${format} ${isLocal} ${key}`, read: () => this.#get(key, format, isLocal) };
   }
@@ -180,16 +171,10 @@ export class ValueService {
   }
 
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
-    const { reads, node } = this.options;
-    const wouldRunQuery = isQuery(key) && hasMachine(node);
-    // Skip the text read for a binary value, because its refusal would show in the log.
-    const isBinary = attributesOf(node.state.store.rows.get(key)).binary;
-    const asText = format === "text" && !wouldRunQuery && !isBinary ? await reads.text(key, isLocal) : null;
-    // If the text read is refused, the value may have become binary. Read the entry then, because conditions need
-    // its instance.
-    if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
-    const found = await reads.entry(key, isLocal);
-    if (found.outcome !== "value") return asText ?? found;
+    const { options } = this;
+    if (key === ALL_VALUES) return await options.client.getOrQuery({ key, ...readOptions(options, isLocal) });
+    const found = await readEntry(options, key, isLocal);
+    if (found.outcome !== "value") return found;
     const entry = found.entries[0] ?? null;
     const value = entry && (format === "json" ? `${JSON.stringify(entryToJson(entry))}\n` : entry.text ?? entry.bytes);
     return { ...found, value, instanceNumber: entry?.instanceNumber ?? null, revision: entry?.revision ?? 0 };
@@ -249,7 +234,7 @@ export class ValueService {
     // The cluster can only compare against one instance or revision, so other conditions need a read followed by a
     // compare-and-set.
     while (true) {
-      const current = await this.#get(key, store === null ? "text" : "binary");
+      const current = await this.#get(key, "binary");
       if (current.outcome !== "value") return { ...current, outcome: "not_chosen", cause: "busy", node: null };
       const condition: Condition | null = conditionAt(conditions, current);
       if (condition === null) {
@@ -266,6 +251,13 @@ export class ValueService {
       if (!hasChanged || performance.now() >= deadlineMs) return outcome;
     }
   }
+}
+
+/** Returns the instance of the value if `after` is its revision instead of an ETag; otherwise `null`. */
+function instanceOfRevision(after: number, found: Found | string): number | null {
+  return typeof found !== "string" && found.outcome === "value" && found.revision === after
+    ? found.instanceNumber
+    : null;
 }
 
 function isMissingBefore(instanceNumber: number, found: Found | string): boolean {

@@ -2,7 +2,6 @@
 import { CallTimers } from "../../../src/client/transport/call_timers.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
 import type { LocalNode } from "../../../src/client/api/local_node.ts";
-import { DirectReads } from "../../../src/server/http/direct_reads.ts";
 import { targetOf } from "../../../src/server/http/request_target.ts";
 import type { ClientRequest, ClientResult } from "../../../src/protocol/requests.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
@@ -40,17 +39,16 @@ async function setUp(network: VirtualNetwork) {
   };
   const nodes = { A: { host: "127.0.0.1", port: 1 }, B: { host: "127.0.0.1", port: 2 } };
   const client = await PaxosClient.open({ cluster: "test", nodes, localNode });
-  const reads = new DirectReads(localNode, client, 5000);
   const read = async () => {
     const startMs = network.nowMs;
-    const found = await network.run(reads.text("k", false));
+    const found = await network.run(client.get({ key: "k" }));
     return [found.outcome === "value" ? found.value : found.outcome, network.nowMs - startMs];
   };
   const wait = (ms: number) => network.run(new Promise<void>((resolve) => platform.startTimer(ms, resolve)));
   // The first read tells the client its cluster.
   await read();
   local.asked.length = 0;
-  return { local, client, reads, read, wait, [Symbol.dispose]: () => (reads.close(), client.close()) };
+  return { local, client, read, wait, [Symbol.dispose]: () => client.close() };
 }
 
 const twoNodes = () => new VirtualNetwork({ A: () => null, B: healthy("B") });
@@ -87,7 +85,7 @@ Deno.test("a silent local node delays one read, and is used again once it reache
   using network = twoNodes();
   using own = await setUp(network);
   Object.assign(own.local, { script: () => null, isInTouch: false });
-  assertEquals([await own.read(), await own.read()], [["B", 200], ["B", 0]]);
+  assertEquals([await own.read(), await own.read()], [["B", 100], ["B", 0]]);
   await own.wait(3000);
   assertEquals([await own.read(), await own.read()], [["B", 0], ["B", 0]]);
 
@@ -118,15 +116,16 @@ Deno.test("an answer that cannot be converted fails only its own read", async ()
   using network = twoNodes();
   using own = await setUp(network);
   const rows = [["k", "not base64!", 1, 0, 1, { binary: true }]] as const;
-  own.local.script = () => ({ result: "listed", rows, revision: 1, nodeInstanceNumber: 2, read: "linearizable" });
-  assert(await network.run(own.reads.entry("k", false).catch((error) => error)) instanceof SyntaxError);
+  own.local.script = () =>
+    inCluster({ result: "listed", rows, revision: 1, nodeInstanceNumber: 2, read: "linearizable" });
+  assert(await network.run(own.client.kv.get("k").catch((error) => error)) instanceof SyntaxError);
 });
 
 longTest("late reads leave a third of the node's table to other clients", async () => {
   using network = new VirtualNetwork({ A: () => null, B: () => null });
   using own = await setUp(network);
   own.local.script = () => null;
-  await network.run(Promise.all(Array.from({ length: 512 }, (_, index) => own.reads.text(`${index}`, false))));
+  await network.run(Promise.all(Array.from({ length: 512 }, (_, index) => own.client.get({ key: `${index}` }))));
   const reads = own.local.asked.filter(({ operation }) => operation === "get");
   assert(new Set(reads.map(({ requestId }) => requestId)).size < MAX_READS * 2 / 3);
 });
@@ -142,7 +141,7 @@ Deno.test("a read ends as unknown when no node answers, or when the service clos
   using network = new VirtualNetwork({ A: () => null, B: () => null });
   using own = await setUp(network);
   own.local.script = () => null;
-  assertEquals(await own.read(), ["unknown", 5100]);
+  assertEquals(await own.read(), ["unknown", 5000]);
   const waiting = own.read();
   own[Symbol.dispose]();
   assertEquals(await waiting, ["unknown", 0]);

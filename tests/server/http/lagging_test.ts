@@ -22,25 +22,19 @@ function setUp() {
     return instances.get(value)!;
   };
   const quorumReads: string[] = [];
-  const text = (key: string, isLocal: boolean) => {
-    if (!isLocal) quorumReads.push(key);
-    const { state, instanceNumber: nodeInstanceNumber } = cluster.node(isLocal ? "A" : "B");
-    const value = state.store.read(key);
-    return { outcome: "value", value, instanceNumber: instances.get(value) ?? null, nodeInstanceNumber };
-  };
-  const entry = (key: string, isLocal: boolean) => {
-    const { value, instanceNumber, ...found } = text(key, isLocal);
-    const entries = value === null ? [] : [{ text: value, instanceNumber, revision: revisionAt(instanceNumber!) }];
-    return { ...found, entries };
+  const get = (key: string, { local = false }) => {
+    if (!local) quorumReads.push(key);
+    const { state, instanceNumber: nodeInstanceNumber } = cluster.node(local ? "A" : "B");
+    const text = state.store.read(key);
+    const instanceNumber = instances.get(text)!;
+    const entries = text === null ? [] : [{ text, instanceNumber, revision: revisionAt(instanceNumber) }];
+    return { outcome: "value", entries, nodeInstanceNumber };
   };
   cluster.run(3000);
   cluster.isolate("A");
   const tag = write("first");
   const stopping = new AbortController();
-  const service = new ValueService({
-    ...pollsOf(cluster.node("A"), {}, stopping.signal),
-    reads: { text, entry } as never,
-  });
+  const service = new ValueService(pollsOf(cluster.node("A"), { kv: { get } }, stopping.signal));
   const ended: [number, string][] = [];
   const poll = async (after: number) => {
     const url = new URL(`http://localhost/value?local&after=${after}`);

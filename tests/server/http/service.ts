@@ -33,10 +33,9 @@ export function pollsOf(
 ): StoreOptions {
   const client = fake as PaxosClient;
   const quorum = new QuorumMonitor(node, client, stopping);
-  const reads = { entry: async (key: string, local: boolean) => await client.kv.get(key, { local }) } as never;
   const shares = createShares(node.name, { add() {} });
   const polls = new LongPolls(node, quorum, stopping, shares.polls);
-  return { client, reads, name: node.name, node, polls, shares, quorum, stopping };
+  return { client, name: node.name, node, polls, shares, quorum, stopping };
 }
 
 /**
