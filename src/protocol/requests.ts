@@ -94,6 +94,16 @@ export interface SeenAnswer {
   readonly hash: number;
 }
 
+/**
+ * The instance of a command that a query must see.
+ *
+ * @internal
+ */
+export interface ReadToken {
+  readonly clusterId: string;
+  readonly instance: number;
+}
+
 /** Reads a value. */
 export interface GetRequest extends Request<"get"> {
   /** The key to read. Absent for the default key. */

@@ -99,20 +99,13 @@ function observePaths(client: PaxosClient, count: (path: string, count: number) 
     count(`${kind} in batches`, batch.length);
     if (kind === "commands") count("keys in batches", (batch as string[][]).filter(([, key]) => key).length);
   });
-  const readDirectly = local?.readDirectly?.bind(local);
-  if (readDirectly === undefined) return;
-  local!.readDirectly = (...args) => {
-    const answer = readDirectly(...args);
-    if (answer !== false) count("direct reads", 1);
+  const queryNow = local?.queryNow?.bind(local);
+  if (queryNow === undefined) return;
+  local!.queryNow = (query, token) => {
+    const answer = queryNow(query, token);
+    if (answer !== false) count(token === null ? "direct reads at the master" : "direct reads", 1);
     return answer;
   };
-  const { readAtMaster } = local!;
-  if (readAtMaster === undefined) return;
-  Reflect.set(local!, "readAtMaster", (query: string) => {
-    const answer = readAtMaster(query);
-    if (answer !== false) count("direct reads at the master", 1);
-    return answer;
-  });
 }
 
 /** Returns the caller of a node's process. It prints each report as a line. */

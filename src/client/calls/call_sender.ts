@@ -1,4 +1,5 @@
 // Sends the encoded calls of a state machine: alone, in batches once calls overlap, or as direct reads.
+import type { ReadToken } from "../../protocol/requests.ts";
 import { queryTooLong } from "../../store/limits.ts";
 import { AT_LEAST, type CallOptions, type WatchOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
@@ -17,7 +18,7 @@ const INVALID_TOKEN = "the option atLeast is invalid: pass a connection's token 
 const FOREIGN_TOKEN =
   "the token in atLeast is not from this cluster, is ahead of it, or predates its recovery: ask without it";
 
-type Token = Readonly<{ text: unknown; clusterId: string; instance: number }>;
+type Token = ReadToken & { readonly text: unknown };
 
 /** Built-in calls have no versions, and go alone. */
 export function isBuiltIn(name: string): boolean {
@@ -62,9 +63,7 @@ export class CallSender {
     const token = atLeast === undefined || atLeast === null ? null : this.#parse(atLeast);
     if (token === undefined) return INVALID_TOKEN;
     if (token === null && isBuiltIn(name)) return readValue(this.router, text, options);
-    const found = token === null
-      ? this.#direct.atMaster(text, options, isOnlyCall)
-      : this.#direct.atLeast(text, options, isOnlyCall, token.clusterId, token.instance);
+    const found = this.#direct.query(text, token, options, isOnlyCall);
     if (found instanceof Promise) return found.then(() => this.query(name, text, options, atLeast, isOnlyCall));
     if (found !== null) return found;
     if (token === null) return this.#queries.add(name, text, options, isOnlyCall);

@@ -2,6 +2,7 @@
 import { withoutArgument } from "../../machine/run/call.ts";
 import { refusalOf, revealingText } from "../../machine/run/machine_errors.ts";
 import type { QueryRun } from "../../machine/run/queries/queries.ts";
+import type { ReadToken } from "../../protocol/requests.ts";
 import type { BatchAnswer, RefusedResult, ValueResult } from "../../protocol/responses.ts";
 import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { markOf } from "../../store/refusals.ts";
@@ -47,20 +48,16 @@ export function respondToBatch(
 }
 
 /**
- * Runs a query for a client in the node's process, if the node has applied instance `atLeast` of this cluster. Returns
- * `false` if the client must send a request instead. Call this only between steps, and not during a save.
+ * Runs a query for a client in the node's process, if it needs no poll: the node has applied the instance of `token`,
+ * or is the master if there is none. Returns `false` if the client must send a request instead. Call this only between
+ * steps, and not during a save.
  */
-export function readDirectly(node: ServingNode, query: string, clusterId: string, atLeast: number): BatchAnswer {
-  return node.state.clusterId === clusterId && node.instanceNumber > atLeast && answerNow(node, query);
-}
-
-/** Like `readDirectly`, but linearizable. As in `ReadBarrier`, a master's state is current without a poll. */
-export function readAtMaster(node: ServingNode, query: string): BatchAnswer {
-  return node.isMaster && answerNow(node, query);
-}
-
-function answerNow(node: ServingNode, query: string): BatchAnswer {
-  return whyUnavailable(node) === null && batchAnswerOf(node, node.execution.runtime.queries?.runNow(query) ?? null);
+export function queryNow(node: ServingNode, query: string, token: ReadToken | null): BatchAnswer {
+  const isCurrent = token === null
+    ? node.isMaster
+    : node.state.clusterId === token.clusterId && node.instanceNumber > token.instance;
+  if (!isCurrent || whyUnavailable(node) !== null) return false;
+  return batchAnswerOf(node, node.execution.runtime.queries?.runNow(query) ?? null);
 }
 
 function batchAnswerOf(node: ServingNode, run: QueryRun | null): BatchAnswer {

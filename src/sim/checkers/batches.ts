@@ -2,7 +2,7 @@ import { Call } from "../../machine/run/call.ts";
 import type { ChainState } from "../../store/chain_state.ts";
 import type { ClientRequest, ClientResponse, GetRequest } from "../../protocol/requests.ts";
 import type { BatchAnswer } from "../../protocol/responses.ts";
-import { readAtMaster, readDirectly } from "../../node/execution/query_replies.ts";
+import { queryNow } from "../../node/execution/query_replies.ts";
 import { commandsOf } from "../../machine/run/call.ts";
 import type { BatchResult } from "../../store/entry.ts";
 import { fromJson } from "../../common/json.ts";
@@ -82,8 +82,8 @@ export class BatchedReadChecker implements Checker {
       const clusterId = node?.state.clusterId;
       if (node === null || isWriting || clusterId === undefined || clusterId === EARLIER_CLUSTER) continue;
       const answers = [
-        [BATCHED_QUERIES_RULE, readAtMaster(node, query)],
-        [TOKEN_RULE, readDirectly(node, query, clusterId, this.#revealed - 1)],
+        [BATCHED_QUERIES_RULE, queryNow(node, query, null)],
+        [TOKEN_RULE, queryNow(node, query, { clusterId, instance: this.#revealed - 1 })],
       ] as const;
       for (const [rule, answer] of answers) {
         const mistake = answer !== false && node.instanceNumber < this.#revealed
