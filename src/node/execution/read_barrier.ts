@@ -1,4 +1,3 @@
-import { invariant } from "../../paxos/chain/invariant.ts";
 import type { Poll } from "../membership/polls.ts";
 import type { Asker } from "../replication/pending_updates.ts";
 import { InFlightMap } from "../../common/in_flight_map.ts";
@@ -17,11 +16,6 @@ export interface WaitingRead {
   readonly proceed: () => void;
 }
 
-interface Read extends WaitingRead {
-  /** `null` on a master, which needs no poll, and while `MAX_POLLS` are open. */
-  poll: Poll | null;
-}
-
 /** Maximum number of pending reads per node. */
 export const MAX_READS = 1024;
 /** Maximum number of concurrent read polls. Further reads share the next poll, which bounds the load on peers. */
@@ -38,11 +32,12 @@ export const MAX_POLLS = 16;
  * A master skips the poll: during its lease no other node can get a value chosen, or learn a decision before it does.
  */
 export class ReadBarrier {
-  /** Pending reads by request ID. */
-  readonly #waiting = new InFlightMap<string, Read>();
+  /** The request IDs of the waiting reads. */
+  readonly #waiting = new InFlightMap<string, true>();
   /** The open polls, the newest last, each with its reads. A poll serves only reads that arrived before it began. */
-  #polls = new Map<Poll, Set<Read>>();
-  #withoutPoll = new Set<Read>();
+  readonly #polls = new Map<Poll, WaitingRead[]>();
+  /** The reads that wait because `MAX_POLLS` are open. */
+  #withoutPoll: WaitingRead[] = [];
   /** The latest poll. The reads of one batch of inputs have all arrived before it began, so they share it. */
   #latest: { readonly poll: Poll; readonly batch: number } | null = null;
 
@@ -55,84 +50,91 @@ export class ReadBarrier {
   }
 
   /** Lets a read proceed as soon as the state is known to be current. Copies of a waiting request are ignored. */
-  wait({ asker, deadlineMs, isRoutine, proceed }: WaitingRead): void {
-    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) return proceed();
-    const { requestId } = asker;
-    if (this.#waiting.has(requestId)) return;
+  wait(read: WaitingRead): void {
+    const { node } = this;
+    if (node.isMaster && this.isCurrent(null)) return read.proceed();
+    const { asker } = read;
+    if (this.#waiting.has(asker.requestId)) return;
     if (this.#waiting.size >= MAX_READS) {
-      const reason = `node ${this.node.name} has too many reads waiting: try again later, or ask another node`;
-      noteLack(this.node, "reads");
-      return refuse(this.node, asker, "busy", reason);
+      noteLack(node, "reads");
+      const reason = `node ${node.name} has too many reads waiting: try again later, or ask another node`;
+      return refuse(node, asker, "busy", reason);
     }
-    const read = { asker, deadlineMs, isRoutine, proceed, poll: null };
-    this.#waiting.set(requestId, read);
-    this.#withoutPoll.add(read);
-    this.review();
+    this.#waiting.set(asker.requestId, true);
+    const unsent = this.#latest?.batch === node.out.batch ? this.#polls.get(this.#latest.poll) : undefined;
+    (unsent ?? this.#withoutPoll).push(read);
+    if (unsent === undefined) this.review();
   }
 
   /** Releases the reads that are now safe, and starts a poll for those that need one. */
   review(): void {
     if (this.#waiting.size === 0) return;
-    for (const [poll, reads] of this.#polls) this.#release(reads, poll);
+    for (const poll of this.#polls.keys()) if (this.isCurrent(poll)) this.#release(this.#endPoll(poll));
     const reads = this.#withoutPoll;
-    if (reads.size === 0) return;
-    if (this.node.isMaster) this.#release(reads, null);
-    const { batch } = this.node.out;
-    const unsent = this.#latest?.batch === batch && this.#polls.has(this.#latest.poll) ? this.#latest.poll : null;
-    if (reads.size === 0 || (unsent === null && this.#polls.size >= MAX_POLLS)) return;
-    const isRoutine = unsent === null && [...reads].every((read) => read.isRoutine);
-    const poll = unsent ?? this.node.membership.polls.begin(() => this.review(), isRoutine);
-    const served = this.#polls.get(poll) ?? new Set();
-    for (const read of reads) {
-      read.poll = poll;
-      served.add(read);
-    }
-    this.#latest = { poll, batch };
-    this.#polls.set(poll, served);
-    this.#withoutPoll = new Set();
-    this.#release(reads, poll);
+    if (reads.length === 0 || this.#polls.size >= MAX_POLLS) return;
+    this.#withoutPoll = [];
+    if (this.node.isMaster && this.isCurrent(null)) return this.#release(reads);
+    const poll = this.node.membership.polls.begin(() => this.review(), reads.every(({ isRoutine }) => isRoutine));
+    this.#latest = { poll, batch: this.node.out.batch };
+    this.#polls.set(poll, reads);
+    // A sole member is a quorum by itself.
+    if (this.isCurrent(poll)) this.#release(this.#endPoll(poll));
   }
 
-  #release(reads: ReadonlySet<Read>, poll: Poll | null): void {
-    if (!this.isCurrent(poll)) return;
-    for (const read of reads) {
-      this.#end(read);
-      read.proceed();
+  #release(reads: readonly WaitingRead[]): void {
+    for (const { asker, proceed } of reads) {
+      this.#waiting.delete(asker.requestId);
+      proceed();
     }
+  }
+
+  /** Returns the reads that have waited for the poll. */
+  #endPoll(poll: Poll): WaitingRead[] {
+    const reads = this.#polls.get(poll)!;
+    this.#polls.delete(poll);
+    this.node.membership.polls.end(poll);
+    return reads;
   }
 
   /** If this node cannot reach a quorum, redirects its readers to a peer that can, master or not. */
   redirectAll(): void {
-    const redirect = this.#waiting.size === 0
-      ? null
-      : redirection(this.node, this.node.membership.quorumCheck.delegate);
-    if (redirect === null) return;
-    for (const read of this.#waiting.values()) {
-      this.#end(read);
-      respond(this.node, read.asker, redirect);
-    }
+    if (this.#waiting.size === 0) return;
+    const redirect = redirection(this.node, this.node.membership.quorumCheck.delegate);
+    if (redirect !== null) { for (const { asker } of this.#drop(() => true)) respond(this.node, asker, redirect); }
   }
 
   /** On each poll timer, drops expired reads and drives resolution of the instance that blocks a read. */
   timePasses(): void {
     const nowMs = this.node.env.now();
-    for (const read of this.#waiting.values()) if (read.deadlineMs <= nowMs) this.#end(read);
+    this.#drop(({ deadlineMs }) => deadlineMs <= nowMs);
     if (this.wantDecision) this.node.decisionWanted();
-    if (this.#withoutPoll.size === 0) return;
+    if (this.#withoutPoll.length === 0) return;
     // Open polls may be stuck on stale responses. Cancel the newest and move its reads to a fresh poll.
-    for (const read of [...this.#polls.values()][MAX_POLLS - 1] ?? []) {
-      this.#leavePoll(read);
-      this.#withoutPoll.add(read);
-    }
+    const newest = [...this.#polls.keys()][MAX_POLLS - 1];
+    if (newest !== undefined) this.#withoutPoll.push(...this.#endPoll(newest));
     this.review();
+  }
+
+  /** Removes and returns the matching reads, and ends the polls that are left without any. */
+  #drop(matches: (read: WaitingRead) => boolean): WaitingRead[] {
+    const dropped = [...this.#polls.values(), this.#withoutPoll].flat().filter(matches);
+    for (const { asker } of dropped) this.#waiting.delete(asker.requestId);
+    const remaining = (reads: WaitingRead[]) => reads.filter((read) => !matches(read));
+    this.#withoutPoll = remaining(this.#withoutPoll);
+    for (const [poll, reads] of this.#polls) {
+      if (reads.every(matches)) this.#endPoll(poll);
+      else this.#polls.set(poll, remaining(reads));
+    }
+    return dropped;
   }
 
   /** Whether a read is blocked by a proposal that was accepted in the current instance and may have been chosen. */
   get wantDecision(): boolean {
     const { instanceNumber } = this.node;
-    return [...this.#polls.keys()].some(({ answers }) =>
-      [...answers.values()].some((at) => at.instanceNumber === instanceNumber && at.hasAccepted)
-    );
+    for (const { answers } of this.#polls.keys()) {
+      for (const at of answers.values()) if (at.instanceNumber === instanceNumber && at.hasAccepted) return true;
+    }
+    return false;
   }
 
   /** Returns whether this node knows everything that was chosen before the poll began. */
@@ -147,23 +149,5 @@ export class ReadBarrier {
       return position.instanceNumber < instanceNumber ||
         (position.instanceNumber === instanceNumber && !position.hasAccepted);
     });
-  }
-
-  #end(read: Read): void {
-    this.#waiting.delete(read.asker.requestId);
-    this.#withoutPoll.delete(read);
-    this.#leavePoll(read);
-  }
-
-  #leavePoll(read: Read): void {
-    const { poll } = read;
-    if (poll === null) return;
-    read.poll = null;
-    const reads = this.#polls.get(poll);
-    invariant(reads !== undefined && reads.has(read), "a read waits for an open poll");
-    reads.delete(read);
-    if (reads.size > 0) return;
-    this.#polls.delete(poll);
-    this.node.membership.polls.end(poll);
   }
 }
