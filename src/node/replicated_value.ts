@@ -58,6 +58,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   links: Links | null = null;
+  #peers: { readonly voters: readonly string[]; readonly names: readonly string[] } | null = null;
   readonly #leaseGuard = new LeaseGuard();
   /** @internal */
   readonly membership: Membership = new Membership(this);
@@ -89,6 +90,13 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** The names of the members. */
   override get voters(): readonly string[] {
     return this.state.members.names;
+  }
+
+  /** The other voters. Each instance needs them several times, so they are kept until the voters change. */
+  override get peers(): readonly string[] {
+    const { voters } = this;
+    if (this.#peers?.voters !== voters) this.#peers = { voters, names: super.peers };
+    return this.#peers.names;
   }
 
   /** A majority of the members. */

@@ -1,7 +1,7 @@
 // Describes messages, and the entries and values in them, in words.
 import type { Entry } from "../store/entry.ts";
 import { describeKey, describeParts, describeUpdate, formatCommand } from "../store/entry_text.ts";
-import type { FetchMessage, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "./messages.ts";
+import type { PeerMessage, Place, Slice, SnapshotMessage } from "./messages.ts";
 import type { ClientRequest, ClientResult } from "./requests.ts";
 import type { Command } from "../store/state_machine.ts";
 import type { Row } from "../store/steps.ts";
@@ -40,11 +40,12 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
     case "accept":
       return `${describeRound(message)} ${describeEntry(message.value, write)}${describeDecided(message)}`;
     case "snapshot":
-      return `snapshot of @${message.instanceNumber}, ${describeSnapshot(message)}${describeLease(message.lease)}`;
+      return `snapshot of @${message.instanceNumber}, ${describeSnapshot(message)}`;
     case "sync":
       return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
     case "fetch":
-      return describeFetch(message);
+      return `fetch ${message.since === null ? "the store" : `changes from @${message.since}`}` +
+        (message.cursor ? ` and the page at ${describeValue(message.cursor.slice(1))}` : "");
     case "slice":
       return `slice, ${describeSlice(message.slice)}`;
     case "forward":
@@ -67,11 +68,6 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
     default:
       return message.type.replace("_", " ");
   }
-}
-
-function describeLease(view: LeaseView): string {
-  if (typeof view === "object") return `, master ${view.node}`;
-  return view === "unknown" ? ", master unknown" : "";
 }
 
 export function describeRequest(request: ClientRequest, write = describeWrite): string {
@@ -158,14 +154,11 @@ export function describeValue(value: string | null): string {
 }
 
 /** A head has only a digest of its keys. */
-function describeSnapshot({ snapshot: { digest, machine }, slice }: SnapshotMessage): string {
-  if (digest === undefined) return describeMachine(machine);
-  return `${counted(digest.keys, "key")} in all${slice === undefined ? "" : `, ${describeSlice(slice)}`}`;
-}
-
-function describeFetch({ since, cursor }: FetchMessage): string {
-  return `fetch ${since === null ? "the store" : `changes from @${since}`}` +
-    (cursor ? ` and the page at ${describeValue(cursor.slice(1))}` : "");
+function describeSnapshot({ snapshot: { digest, machine }, slice, lease }: SnapshotMessage): string {
+  const parts = [digest === undefined ? describeMachine(machine) : `${counted(digest.keys, "key")} in all`];
+  if (digest !== undefined && slice !== undefined) parts.push(describeSlice(slice));
+  if (lease !== "none") parts.push(`master ${lease === "unknown" ? lease : lease.node}`);
+  return parts.join(", ");
 }
 
 /** Example: `carries 3 changes since @7 and 100 keys`. */
