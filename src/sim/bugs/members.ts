@@ -1,5 +1,5 @@
 // Planted bugs in membership changes and recovery from disk loss.
-import type { Hello, JoinMessage } from "../../protocol/messages.ts";
+import type { Hello, PeerMessage } from "../../protocol/messages.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import { Voter } from "../../node/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
@@ -7,7 +7,6 @@ import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_r
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
-import { MemberChanges } from "../../node/membership/member_changes.ts";
 
 const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
 
@@ -39,9 +38,9 @@ class KeepsOldQuorumNode extends SingleRoundTripNode {
 }
 
 /** Proposes to admit any node that asks, however old the request is. */
-class AdmitsStaleJoin extends MemberChanges {
-  override receiveJoin(from: string, message: JoinMessage): void {
-    super.receiveJoin(from, { ...message, instead: this.node.state.members.seatOf(from) });
+class AdmitsStaleJoinNode extends UnpolledChanges(PlainNode) {
+  override receive(from: string, message: PeerMessage): void {
+    super.receive(from, message.type === "join" ? { ...message, instead: this.state.members.seatOf(from) } : message);
   }
 }
 
@@ -94,7 +93,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "late-request-evicts",
     rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
-    ...withBuggyParts({ MemberChanges: AdmitsStaleJoin }, UNPOLLED),
+    ...withChange({ nodeClass: AdmitsStaleJoinNode }, UNPOLLED),
     kinds: ["liveness"],
   },
   {
