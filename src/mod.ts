@@ -109,8 +109,8 @@ import { type Leading, StableLeader } from "./node/strategies/stable_leader.ts";
 import { Synchronization as synchronization } from "./paxos/strategies/synchronization.ts";
 import { SingleRoundTrip as singleRoundTrip } from "./paxos/strategies/single_round_trip.ts";
 
-// These three strategies work on any `BaseChain`. Their public types name `ReplicatedValue`, which programs derive their own
-// types from.
+// These three strategies work on any `BaseChain`. Their public types name `ReplicatedValue`, which programs derive
+// their own types from.
 
 /** Drives instances to a decision: it retransmits, backs off after a nack, and takes over from a silent proposer. */
 export const Resolution: <B extends Constructor<ReplicatedValue>>(Base: B) => B & Constructor<Resolving> = resolution;
@@ -147,7 +147,7 @@ export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, StableLead
 export type { Leading };
 export { DistinguishedLearner } from "./node/strategies/distinguished_learner.ts";
 export { EffectLoop } from "./node/effect_loop.ts";
-export { describeEntry } from "./store/entry.ts";
+export { describeEntry } from "./store/entry_text.ts";
 export { DEFAULT_SETTINGS } from "./node/ports.ts";
 
 // The types that a strategy or a host needs.
@@ -162,7 +162,8 @@ export type { PeerMessage } from "./protocol/messages.ts";
 export type { ClientRequest, ClientResponse } from "./protocol/requests.ts";
 export type { NodeState } from "./node/node_state.ts";
 export type { Announcement, Effect, Env, Input, NodeOptions, Outside, Settings, Store } from "./node/ports.ts";
-export type { Entry, Update } from "./store/entry.ts";
+export type { Entry, EntryDraft } from "./store/entry.ts";
+export type { Operation, OperationResult, Update } from "./store/operations.ts";
 export type { Followed } from "./node/strategies/lease/following.ts";
 export type { Leasing } from "./node/strategies/lease/master_lease.ts";
 export type { Constructor } from "./paxos/strategies/constructor.ts";
@@ -183,6 +184,7 @@ export type { Position, PositionMessage, PositionRequestMessage } from "./protoc
 export type {
   AdvanceRequest,
   ChangesRequest,
+  ClientUpdate,
   CreateRequest,
   ExplainRequest,
   GetRequest,
@@ -215,10 +217,32 @@ export type { Steppable } from "./node/effect_loop.ts";
 export type { LeaseGuard } from "./node/membership/lease_guard.ts";
 export type { Outbox } from "./node/outbox.ts";
 export type { ClientAddress, LeaseEvent } from "./node/ports.ts";
-export type { Holder, SessionTag } from "./store/entry.ts";
+export type { Holder } from "./store/entry.ts";
+export type {
+  BatchCall,
+  BatchCommand,
+  CommandCall,
+  Commit,
+  DueTimer,
+  Invocation,
+  MaintenanceCall,
+  Outcome,
+  Output,
+  Policy,
+  Put,
+  QuotaChange,
+  Rejection,
+  SessionResult,
+  SessionTag,
+  SingleCall,
+  Transaction,
+  Write,
+} from "./store/operations.ts";
+export type { Refusal, RefusalCode } from "./store/refusals.ts";
 export type { Member, MemberChange, MemberList, Members } from "./store/members.ts";
-export type { SessionsState, SessionState, UpdateResult } from "./store/session_records.ts";
-export type { Applied, Command, RunningMachine } from "./store/state_machine.ts";
+export type { SessionsState, SessionState } from "./store/session_records.ts";
+export type { Applied, Command } from "./store/state_machine.ts";
+export type { RunningMachine } from "./store/snapshot.ts";
 export type {
   CheckStep,
   DeleteStep,

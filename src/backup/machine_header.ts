@@ -5,8 +5,8 @@ import { headerOf } from "../machine/program.ts";
 import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
 import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
 import { DROPPED_KEY } from "../machine/timers/timer_rows.ts";
-import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
-import type { RunningMachine } from "../store/state_machine.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
+import type { RunningMachine } from "../store/snapshot.ts";
 import type { Backup, Item, Items } from "./item.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */

@@ -7,7 +7,7 @@
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client/client.ts";
 import { RESTORES } from "../client/calls/writes.ts";
 import { headerOf, TIMERS } from "../machine/program.ts";
-import { FAILED_PREFIX, MACHINE_PREFIX as key } from "../store/machine_keys.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX as key } from "../machine/machine_keys.ts";
 import { valueBytes } from "../store/sizes.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { isClosedBy, parseClosedHeader, parseLayout, versionIn } from "../machine/deploys/layout.ts";

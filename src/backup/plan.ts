@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import type { CallOptions, PaxosClient } from "../client/client.ts";
 import { compareKeys } from "../common/key_order.ts";
 import { itemTooLarge, keyError, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import { REFUSALS } from "../store/refusals.ts";
 import { isSameContent, pickAttributes, storedBytes } from "../store/rows/row.ts";
 import { isHeld, namesHolder } from "./holders.ts";

@@ -9,7 +9,7 @@ import {
 } from "../machine/actions/rows.ts";
 import { parseShared, SHARED_PREFIX, type SharedClaim, underClaim } from "../machine/actions/shared_claims.ts";
 import { ALL_TIMERS, KEPT_PREFIX, RECURRING_PREFIX } from "../machine/timers/timer_rows.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../store/machine_keys.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../machine/machine_keys.ts";
 import { roughly } from "../protocol/diagnostic.ts";
 import type { Item, Items } from "./item.ts";
 import { ClockCorrection } from "./clock_correction.ts";

@@ -1,8 +1,8 @@
 // Reads a whole backup into memory, for a machine without a cluster.
 import { statSync } from "node:fs";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import type { DataModel } from "../machine/program.ts";
-import type { RunningMachine } from "../store/state_machine.ts";
+import type { RunningMachine } from "../store/snapshot.ts";
 import { createRow, pickContent } from "../store/rows/row.ts";
 import { revisionAt, type Row } from "../store/steps.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";

@@ -9,7 +9,7 @@ import { DEFAULT_TIMEOUT_MS } from "../client/api/options.ts";
 import { compareKeys } from "../common/key_order.ts";
 import { DEFAULT_QUOTA_BYTES } from "../store/limits.ts";
 import { headerOf } from "../machine/program.ts";
-import { MACHINE_PREFIX } from "../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import { revisionAt } from "../store/steps.ts";
 import { hasOutlivedLease, namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";

@@ -1,8 +1,9 @@
 // How a node calls a machine. The user's file may import another copy of the library, so the node and the machine
 // share only these interfaces.
 import type { AnswerTaker } from "./run/call.ts";
-import type { Update } from "../store/entry.ts";
-import type { Applied, Command, CommandPlace, RunningMachine } from "../store/state_machine.ts";
+import type { SingleCall } from "../store/operations.ts";
+import type { Applied, Command, CommandPlace } from "../store/state_machine.ts";
+import type { RunningMachine } from "../store/snapshot.ts";
 import type { Row } from "../store/steps.ts";
 
 export function headerOf({ name, version }: RunningMachine): string {
@@ -225,7 +226,7 @@ export interface Program {
   readonly checks: readonly IndexFunction[];
   /** Returns text that usually changes with the schemas. It runs the machine's code. */
   describeSchemas(): string;
-  command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;
+  command(keys: Keys, call: SingleCall, place: CommandPlace): string | undefined;
   /** Returns `null` if `taker` has accepted the answer. */
   query(keys: Keys, key: string, place: CommandPlace, taker?: AnswerTaker): string | null;
   /** Returns saved rows as read-only collections. */

@@ -2,7 +2,7 @@ import type { Runtime } from "../machine/run/runtime.ts";
 import type { PaxosInstance } from "../paxos/instance/instance.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import type { Hello, LeaseView, SnapshotMessage } from "../protocol/messages.ts";
-import type { ChainState } from "../store/chain_state.ts";
+import type { MachineState } from "../machine/run/machine_state.ts";
 import type { Entry } from "../store/entry.ts";
 import type { LeaseGuard } from "./membership/lease_guard.ts";
 import type { Outbox, TimerName } from "./outbox.ts";
@@ -27,7 +27,7 @@ export interface Context {
   readonly links: Links | null;
   readonly instanceNumber: number;
   readonly paxos: PaxosInstance<Entry>;
-  readonly state: ChainState;
+  readonly state: MachineState;
   readonly peers: readonly string[];
   readonly leaseGuard: LeaseGuard;
   readonly resendMs: number;

@@ -5,7 +5,7 @@ import type { PeerMessage } from "../protocol/messages.ts";
 import type { NodeState } from "./node_state.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import type { Sizes } from "./sizes.ts";
-import type { UpdateResult } from "../store/sessions.ts";
+import type { OperationResult } from "../store/operations.ts";
 import type { Replicable } from "../machine/program.ts";
 import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../paxos/chain/ports.ts";
 
@@ -156,7 +156,7 @@ export type Effect =
     readonly beforeSave?: boolean;
     readonly instanceNumber: number;
     readonly entry: Entry;
-    readonly results: readonly UpdateResult[];
+    readonly results: readonly OperationResult[];
   }
   /** The node has caught up from the snapshot of a peer. */
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }

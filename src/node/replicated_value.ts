@@ -4,14 +4,16 @@ import { type Chosen, PaxosInstance } from "../paxos/instance/instance.ts";
 import type { AcceptMessage, PaxosMessage } from "../paxos/instance/messages.ts";
 import type { ChainMessage, Hello, LeaseView, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { ChainState, type Snapshot } from "../store/chain_state.ts";
-import type { Entry } from "../store/entry.ts";
+import { MachineState } from "../machine/run/machine_state.ts";
+import type { Snapshot } from "../store/chain_state.ts";
+import type { Entry, EntryDraft } from "../store/entry.ts";
 import { Members } from "../store/members.ts";
 import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
 import { Execution } from "./execution/execution.ts";
 import { LeaseGuard } from "./membership/lease_guard.ts";
 import { Membership } from "./membership/membership.ts";
 import { type NodeState, restorable } from "./node_state.ts";
+import { convertVote, storedAcceptor } from "./old_vote.ts";
 import { Outbox, type TimerName } from "./outbox.ts";
 import type { Effect, Env, Input, NodeOptions, Settings } from "./ports.ts";
 import type { Links } from "./replication/links.ts";
@@ -47,7 +49,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** Timing settings. */
   declare readonly settings: Settings;
   /** The replicated state after all earlier instances. */
-  declare readonly state: ChainState;
+  declare readonly state: MachineState;
   /** Effects waiting for the effect loop. */
   override readonly out: Outbox = new Outbox(this.name, (message) => this.replication.maySend(message), this);
   /** @internal */
@@ -71,7 +73,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
-    const state = new ChainState(new Members(options.founders), options.createMachine?.(), options.maxSessions);
+    const state = new MachineState(new Members(options.founders), options.createMachine?.(), options.maxSessions);
     super(options, state, new PaxosInstance(options.name, state.members.quorumSize));
   }
 
@@ -115,7 +117,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   }
 
   /** Returns the next entry to propose; `null` if nothing is pending. */
-  override nextEntry(): Entry | null {
+  override nextEntry(): EntryDraft | null {
     return this.replication.entries.next();
   }
 
@@ -370,7 +372,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   override save(): NodeState {
     const { instanceNumber, options, paxos, state, replication: { stateChecksums: { outvotedAt } } } = this;
     const snapshot = options.logsChanges ? state.summary() : state.save();
-    const saved = this.membership.save(instanceNumber, snapshot, paxos.acceptor.save());
+    const saved = this.membership.save(instanceNumber, snapshot, storedAcceptor(paxos.acceptor.save()));
     if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
     return saved;
   }
@@ -378,6 +380,10 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
     super.restore(restorable(saved, this.state.members.save()));
+    const { acceptor } = this.paxos;
+    if (this.state.awaitsUpgrade && acceptor.acceptedValue !== null) {
+      acceptor.acceptedValue = convertVote(acceptor.acceptedValue, this.state, this.instanceNumber);
+    }
     this.membership.restore(saved);
     this.replication.stateChecksums.restore(saved);
   }

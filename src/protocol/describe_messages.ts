@@ -1,8 +1,8 @@
 // Describes messages, and the entries and values in them, in words.
-import type { Entry } from "../store/entry.ts";
-import { describeKey, describeParts, describeUpdate, formatCommand } from "../store/entry_text.ts";
+import type { Entry, EntryDraft } from "../store/entry.ts";
+import { describeItem, describeKey, describeParts, formatCommand, itemsOf } from "../store/entry_text.ts";
 import type { PeerMessage, Place, Slice, SnapshotMessage } from "./messages.ts";
-import type { ClientRequest, ClientResult } from "./requests.ts";
+import type { ClientRequest, ClientResult, ClientUpdate } from "./requests.ts";
 import type { Command } from "../store/state_machine.ts";
 import type { Row } from "../store/steps.ts";
 import { formatProposalId, type ProposalId } from "../paxos/instance/proposal_id.ts";
@@ -13,8 +13,8 @@ const MAX_VALUE_LENGTH = 24;
 const MAX_EXCERPT_LENGTH = 60;
 
 /** Example: `admit B, "x"`. */
-export function describeEntry(entry: Entry, write = describeWrite): string {
-  return describeParts(entry, entry.updates?.map((update) => describeUpdate(update, write)) ?? []);
+export function describeEntry(entry: EntryDraft, write = describeWrite): string {
+  return describeParts(entry, itemsOf(entry).map((item) => describeItem(item, write)));
 }
 
 /** Example: `; @2 chose 4.C`, by which a node that has accepted 4.C in instance 2 learns the decision. */
@@ -73,10 +73,7 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
 export function describeRequest(request: ClientRequest, write = describeWrite): string {
   switch (request.operation) {
     case "propose":
-      if (request.update.steps) return describeEntry({ updates: [request.update] }, write);
-      return `request to ${request.update.batch ? "run a" : "set"} ${
-        describeEntry({ updates: [request.update] }, write)
-      }`;
+      return describeProposal(request.update, write);
     case "get": {
       const { key = "", batch, atLeast } = request;
       if (batch === undefined && atLeast === undefined) return "get";
@@ -122,6 +119,14 @@ export function describeAccepted(id: ProposalId | null, entry: Entry | null, wri
 export function describeMachine(rows: readonly Row[]): string {
   const named = rows.map(([key, value]) => `${key === "" ? "value" : `${key} =`} ${describeValue(value)}`);
   return named.length === 0 ? "no value" : named.join(", ");
+}
+
+function describeProposal(update: ClientUpdate, write: typeof describeWrite): string {
+  const { session, key = "", steps, quota, batch } = update;
+  if (quota !== undefined) return describeItem({ kind: "quota", session, bytes: quota }, write);
+  if (steps !== undefined) return describeItem({ kind: "transaction", session, steps }, write);
+  if (batch === undefined) return `request to set ${describeItem({ ...update, kind: "put", key }, write)}`;
+  return `request to run a ${describeItem({ kind: "batch", session, series: "", commands: batch }, write)}`;
 }
 
 /** In a simulation, only a state machine gets values that look like commands. */

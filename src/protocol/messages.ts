@@ -2,7 +2,8 @@
 import type { AcceptedMessage, AcceptMessage, PaxosMessage } from "../paxos/instance/messages.ts";
 import type { Snapshot } from "../store/snapshot.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../store/rows/changes.ts";
-import type { Entry, Holder, Output, Update } from "../store/entry.ts";
+import type { Entry, Holder } from "../store/entry.ts";
+import type { Operation, Update } from "../store/operations.ts";
 import type { BasePosition, Typed } from "../paxos/chain/messages.ts";
 import type { FlowMessage } from "./chunks.ts";
 import type { Hello, Successor } from "./heartbeat.ts";
@@ -24,7 +25,9 @@ export type ChainMessage =
       readonly skipsPrepare?: boolean;
       /** The followers whose clients wait for the decision, and which therefore count the votes too. */
       readonly learners?: readonly string[];
-      /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after it was issued. */
+      /**
+       * In a leadership transfer: the receiver's ticket, which proves that the proposal was made after it was issued.
+       */
       readonly ticket?: number;
     }
     | AcceptedMessage & {
@@ -109,15 +112,14 @@ export interface ConflictMessage extends Typed<"conflict"> {
 }
 
 /**
- * Updates with the outputs that they produced when they were run in this instance, at this cluster time.
+ * The operations that a proposer has made in this instance, at this cluster time.
  *
  * @internal
  */
 export interface CommandRun {
   readonly instanceNumber: number;
   readonly now: number;
-  readonly updates: readonly Update[];
-  readonly outputs: readonly (Output | null)[];
+  readonly operations: readonly Operation[];
 }
 
 /**

@@ -1,5 +1,7 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
-import type { Update } from "../store/entry.ts";
+import type { BatchCommand, SessionTag } from "../store/operations.ts";
+import type { Command } from "../store/state_machine.ts";
+import type { Step } from "../store/steps.ts";
 import type { QueryPosition, StatusResult } from "./responses.ts";
 import type { PeerReport } from "./status_reports.ts";
 
@@ -70,10 +72,39 @@ export interface OpenRequest extends Request<"open"> {
   readonly renews?: boolean;
 }
 
+/** An update as a client sends it. The node that receives it converts it into an `Update`. */
+export interface ClientUpdate extends Command {
+  /** The session of the update. */
+  readonly session: SessionTag;
+  /** Makes the update a transaction on the store. `value` is then `null`, and the other command fields are absent. */
+  readonly steps?: readonly Step[];
+  /** With no steps: the store's quota from the next instance on, in bytes. */
+  readonly quota?: number;
+  /**
+   * Lets the steps write the keys of a machine.
+   *
+   * @internal
+   */
+  readonly restores?: boolean;
+  /**
+   * A later command with the same key and HTTP token gets this one's answer.
+   *
+   * @internal
+   */
+  readonly idempotencyKey?: string;
+  /**
+   * Commands that a client has sent together. `value` is from `batchCommand`, and the result is a list of
+   * `BatchResult`.
+   *
+   * @internal
+   */
+  readonly batch?: readonly BatchCommand[];
+}
+
 /** Proposes an update. */
 export interface ProposeRequest extends Request<"propose"> {
   /** The update. */
-  readonly update: Update;
+  readonly update: ClientUpdate;
   /**
    * The name of the HTTP token to which a call's time is charged.
    *

@@ -1,35 +1,21 @@
-import { Batch } from "./batch.ts";
-import { Contents } from "./rows/contents.ts";
-import { INTERRUPTED_STEP, type StepStatus } from "./step_status.ts";
 import type { Draft } from "../common/draft.ts";
+import { applyExpiry, applyOperation, isInstanceFull } from "./apply.ts";
 import type { Entry } from "./entry.ts";
-import { CommandWriter } from "../machine/run/commands/command_writer.ts";
-import type { DataVersion } from "../machine/deploys/data_version.ts";
-import { Call, isCommand, isQuery } from "../machine/run/call.ts";
 import { LeaseClock } from "./lease_clock.ts";
-import { ALL_VALUES, DEFAULT_QUOTA_BYTES } from "./limits.ts";
-import { MachineRunner } from "../machine/run/machine_runner.ts";
+import { DEFAULT_QUOTA_BYTES } from "./limits.ts";
 import type { Members } from "./members.ts";
-import { MISSING, type Snapshot, type Summary } from "./snapshot.ts";
-import { Sessions, type UpdateResult } from "./sessions.ts";
+import type { Operation, OperationResult } from "./operations.ts";
+import { PROTOCOL_VERSION } from "./protocol_version.ts";
+import { Contents } from "./rows/contents.ts";
+import { Sessions, type Tagged } from "./sessions.ts";
+import { MISSING, type RunningMachine, type Snapshot, type Summary } from "./snapshot.ts";
 import { POSITIONS, revisionAt, type Row } from "./steps.ts";
 import { Store } from "./store.ts";
-import type { DerivedIndexes } from "../machine/indexes/derived_indexes.ts";
-import { DirectWriter } from "./direct_writer.ts";
-import { checkedProgramOf, headerOf, type Replicable } from "../machine/program.ts";
-import type { ReadSet } from "../machine/run/queries/read_set.ts";
-import { PROTOCOL_VERSION } from "./protocol_version.ts";
 
 export type { Snapshot };
 
 /** The replicated state: members, sessions and the store. Nodes at the same instance agree on it. */
 export class ChainState {
-  /**
-   * How far the host's latest step has come.
-   *
-   * @internal
-   */
-  stepStatus: StepStatus = undefined;
   /**
    * The keys and leases.
    *
@@ -43,11 +29,11 @@ export class ChainState {
    */
   readonly sessions: Sessions;
   /**
-   * Holds the state machine, if there is one.
+   * See `Snapshot.runs`.
    *
    * @internal
    */
-  readonly runner: MachineRunner;
+  runs: RunningMachine | undefined;
   /** The cluster time, in Unix milliseconds. */
   now = 0;
   /**
@@ -62,7 +48,6 @@ export class ChainState {
    * @internal
    */
   changedIn: number = -1;
-  #writer: DirectWriter;
   #saved: Snapshot | null = null;
   #summary: Snapshot | null = null;
   #version = PROTOCOL_VERSION;
@@ -71,59 +56,13 @@ export class ChainState {
   #leaseWindowMs: number | undefined;
 
   /** `maxSessions` must be the same on all nodes, and is only changed in simulations. */
-  constructor(readonly members: Members, machine?: Replicable, maxSessions?: number) {
-    const program = machine === undefined ? null : checkedProgramOf(machine);
-    this.sessions = new Sessions(this, maxSessions);
-    this.runner = new MachineRunner(program);
-    this.#writer = this.#createWriter();
-    if (program === null) return;
-    program.readAtNode = (key) => {
-      if (this.stepStatus === "interrupted") throw new Error(INTERRUPTED_STEP);
-      if (isQuery(key)) return this.query(new Call("query", key));
-      return key === ALL_VALUES ? this.store.readAll() : this.store.read(key);
-    };
-  }
-
-  #createWriter(): DirectWriter {
-    const { store, runner: { program, running } } = this;
-    if (program === null) return new DirectWriter(store, this);
-    return new CommandWriter(store, this, program, headerOf(running!));
-  }
-
-  get #commands(): CommandWriter | null {
-    return this.#writer instanceof CommandWriter ? this.#writer : null;
+  constructor(readonly members: Members, maxSessions?: number) {
+    this.sessions = new Sessions(this.store, maxSessions);
   }
 
   /** Whether a state machine runs beside the key-value store. */
   get hasMachine(): boolean {
-    return this.runner.program !== null;
-  }
-
-  /**
-   * Whether an unfinished restore keeps the machine from running commands.
-   *
-   * @internal
-   */
-  get defersCommands(): boolean {
-    return !!this.dataVersion?.isRestoring;
-  }
-
-  /**
-   * How this node's file relates to the data; `null` without a machine.
-   *
-   * @internal
-   */
-  get dataVersion(): DataVersion | null {
-    return this.#commands?.keyed.dataVersion() ?? null;
-  }
-
-  /**
-   * This node's indexes, which are no part of the replicated state; `null` without a machine.
-   *
-   * @internal
-   */
-  get indexes(): DerivedIndexes | null {
-    return this.#commands?.keyed.indexes ?? null;
+    return this.runs !== undefined;
   }
 
   /** The cluster ID, once the chain has chosen one. */
@@ -132,11 +71,11 @@ export class ChainState {
   }
 
   /**
-   * See `StoreLimits.usesOldRules`.
+   * Whether no entry has been applied since the upgrade from the previous release.
    *
    * @internal
    */
-  get usesOldRules(): boolean {
+  get awaitsUpgrade(): boolean {
     return this.#version < PROTOCOL_VERSION;
   }
 
@@ -154,49 +93,60 @@ export class ChainState {
     return this.store.contents;
   }
 
-  /** Applies the entry that the instance chose. */
-  apply(entry: Entry, instanceNumber: number): UpdateResult[] {
-    const { members = [], updates = [], now = 0, idleUpTo, clusterId, lease } = entry;
+  /** Applies the entry that the instance chose. Nothing else changes the state, apart from `restore`. */
+  apply(entry: Entry, instanceNumber: number): OperationResult[] {
     const { store } = this;
+    const lastRevision = revisionAt(instanceNumber, POSITIONS - 1);
     this.#saved = this.#summary = null;
     this.#version = entry.version ?? this.#version;
-    if (idleUpTo !== undefined) this.sessions.forget(idleUpTo);
-    for (const change of members) this.members.apply(change, instanceNumber);
+    if (entry.idleUpTo !== undefined) this.sessions.forget(entry.idleUpTo);
+    for (const change of entry.members ?? []) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
-    this.now = Math.max(now, this.now);
-    if (this.#commands !== null) this.#commands.shortage = entry.shortage;
+    this.now = Math.max(entry.now ?? 0, this.now);
     store.beginEntry();
-    const revisionOf = (position: number): number => this.revisionAt(instanceNumber, position);
-    const results = new Batch(this, updates, instanceNumber, revisionOf, entry.outputs).apply(this.#writer);
-    // Leases expire after the updates, so that a renewal in the same entry prevents the expiry.
-    if (entry.expired !== undefined) this.#writer.expire(entry.expired, instanceNumber);
-    if (entry.leaseClockMs !== undefined) {
-      this.leaseClock.advance(entry.leaseClockMs, revisionAt(instanceNumber, POSITIONS - 1), store.leases);
-    }
+    const results = this.#applyOperations(entry.operations ?? [], instanceNumber);
+    // Leases expire after the operations, so that a renewal in the same entry prevents the expiry.
+    if (entry.expired !== undefined) applyExpiry(store, entry.expired, lastRevision);
+    if (entry.leaseClockMs !== undefined) this.leaseClock.advance(entry.leaseClockMs, lastRevision, store.leases);
     if (store.leases.size === 0) this.leaseClock.dropMarks();
     store.endEntry(instanceNumber);
-    this.#quota = results.findLast(isNewQuota)?.update.quota ?? this.#quota;
-    this.#clusterId ??= clusterId;
-    this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
-    if (this.#commands !== null && results.some(({ update }) => isCommand(update) || update.restores)) {
-      this.changedIn = instanceNumber;
+    this.#clusterId ??= entry.clusterId;
+    this.#leaseWindowMs = entry.lease?.windowMs ?? this.#leaseWindowMs;
+    return results;
+  }
+
+  /** Returns the results of the first operations. The updates of the others stay pending for a later entry. */
+  #applyOperations(operations: readonly Operation[], instanceNumber: number): OperationResult[] {
+    const { store, sessions, quota } = this;
+    const results: OperationResult[] = [];
+    let position = -1;
+    for (const operation of operations) {
+      const { kind, session } = operation;
+      position += 1 + (kind === "commit" ? operation.skips ?? 0 : 0);
+      // An operation after the last position would have no revision of its own.
+      if (position >= POSITIONS - 1 || isInstanceFull(store)) break;
+      if (kind === "commit" || (kind === "transaction" && operation.restores && this.hasMachine)) {
+        this.changedIn = instanceNumber;
+      }
+      const known = session === undefined ? null : sessions.screen(operation as Tagged, instanceNumber);
+      let isCommitted = false;
+      if (known !== null) results.push({ operation, ...known });
+      else {
+        const effect = applyOperation(store, operation, this.revisionAt(instanceNumber, position), quota);
+        if (session !== undefined) sessions.record(session, instanceNumber, effect.outcome);
+        if (kind === "quota") this.#quota = operation.bytes;
+        results.push({ operation, instanceNumber, isNew: true, ...effect.outcome });
+        isCommitted = effect.isCommitted;
+      }
+      // The proposer has run the later calls on top of these writes.
+      if (kind === "commit" && operation.writes.length > 0 && !isCommitted) break;
     }
     return results;
   }
 
-  /** Returns the revision of the update at this position of an instance. */
+  /** Returns the revision of the operation at this position of an instance. */
   protected revisionAt(instanceNumber: number, position: number): number {
     return revisionAt(instanceNumber, position);
-  }
-
-  /**
-   * Returns the answer to a query before this instance, at the time `now`, or throws what the machine has thrown.
-   * `reads` records the rows that it reads. The state must have a machine.
-   *
-   * @internal
-   */
-  query(call: Call, instanceNumber = 0, now: number = this.now, reads?: ReadSet): string | null {
-    return this.#commands!.keyed.query(call, { instanceNumber, position: 0, now }, reads);
   }
 
   /** Returns a snapshot with all keys, which is cached until the next `apply`. A host with its own `Store` saves it. */
@@ -216,7 +166,7 @@ export class ChainState {
   #snapshotOf(machine: readonly Row[], digest?: Snapshot["digest"]): Snapshot {
     const { sessions, watermark, closedUpTo, refusalCodes, refusalData } = this.sessions.saveTable();
     const store = this.store.save(digest !== undefined);
-    const runs = this.runner.running;
+    const { runs } = this;
     const saved: Draft<Snapshot> = {
       members: this.members.save(),
       sessions,
@@ -244,12 +194,8 @@ export class ChainState {
 
   /** Restores what `save` returned, or a summary that has what its digest stands for. */
   restore(snapshot: Snapshot): void {
-    const { runner, store } = this;
-    const { version = 1 } = snapshot.runs ?? {};
-    if (runner.version !== version) {
-      runner.version = version;
-      this.#writer = this.#createWriter();
-    }
+    const { runs, store } = this;
+    this.runs = runs && { name: runs.name, version: snapshot.runs?.version ?? 1 };
     if (snapshot.digest !== undefined) this.#restoreContents(snapshot);
     else {
       store.contents = new Contents();
@@ -284,7 +230,3 @@ export class ChainState {
 }
 
 const NO_ROWS: readonly Row[] = [];
-
-function isNewQuota({ update, applied, isNew }: UpdateResult): boolean {
-  return update.quota !== undefined && applied && isNew;
-}

@@ -1,15 +1,23 @@
-// Checks the conditions of plain writes and of steps.
-import { ALL_VALUES } from "./limits.ts";
+// Checks the conditions of puts and of steps.
 import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "./refusals.ts";
-import type { Command } from "./state_machine.ts";
-import { attributesOf, isElectionFlags } from "./rows/row.ts";
+import type { Invocation, Operation, Put } from "./operations.ts";
+import { attributesOf } from "./rows/row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
-import type { Writer } from "./writer.ts";
 
-/** Returns why a plain write is refused, or `null`. */
-export function commandRefusal({ key = "", expect, expectInstance }: Command, store: Store): Refusal | null {
-  if (key === ALL_VALUES) return REFUSALS.reservedKey(key);
+/** Returns whether it has a condition on a key, so that its instance may serve as a fencing token. */
+export function isConditional(item: Operation | Invocation): boolean {
+  if (item.kind === "put") return item.expect !== undefined || item.expectInstance !== undefined;
+  return item.kind === "transaction" &&
+    item.steps.some((step) =>
+      "key" in step &&
+      ((step.ifRevision ?? step.ifValue ?? step.ifExists ?? step.ifLease) !== undefined ||
+        (step.op === "set" && step.acquire === true))
+    );
+}
+
+/** Returns the condition of a put that does not hold, or `null`. */
+export function unmetExpectation({ key, expect, expectInstance }: Put, store: Store): Refusal | null {
   if (expect !== undefined) {
     const row = store.rows.get(key);
     if (attributesOf(row).binary) return REFUSALS.binaryValue(expect);
@@ -37,11 +45,6 @@ export function unmetCondition(
   }
   if (ifValue !== undefined && (attributesOf(row).binary || ifValue !== row[1])) return STEP_FAILURES.otherValue(key);
   return ifLease === undefined || ifLease === attributesOf(row).lease ? null : STEP_FAILURES.otherLease(key, ifLease);
-}
-
-/** Whether a write with these flags would replace the holder of an election, or the record of a job, with data. */
-export function overwritesElection({ store, limits }: Writer, key: string, flags: string | undefined): boolean {
-  return isElectionFlags(attributesOf(store.rows.get(key)).flags) && !isElectionFlags(flags) && !limits.usesOldRules;
 }
 
 /** Returns why no other lease than `holder` can acquire a key, or `null`. */

@@ -1,9 +1,8 @@
-// Describes an entry for people: with its conditions, and with the updates that had no effect. Unlike that of
-// `describeEntry`, this wording may change.
-import type { Entry, Update } from "./entry.ts";
+// Describes entries for people.
 import { tryParse } from "../common/json.ts";
+import type { Entry, EntryDraft } from "./entry.ts";
+import type { Invocation, Operation, OperationResult } from "./operations.ts";
 import { quote } from "./refusals.ts";
-import type { UpdateResult } from "./sessions.ts";
 import type { Command } from "./state_machine.ts";
 import type { Step } from "./steps.ts";
 
@@ -16,26 +15,60 @@ const MAX_STEP_KEY_LENGTH = 60;
 const LIKE_SYNTAX = /^$|^["(\s]|[\s,]$|\.\.\.$|,\s|\s(=|if)(\s|$)|\(no effect/;
 /** Matches a value that begins like another part of an entry. */
 const LIKE_PART =
-  /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|batch of|and \d+)\s/;
+  /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|batch of|rejection of|and \d+)\s/;
+
+/** Describes a key with its value. A call has no key, and its text as the value. */
+type DescribeWrite = (write: Command) => string;
+
+/** The operations of an entry, or the updates of a draft. */
+export function itemsOf({ operations, updates }: EntryDraft): readonly (Operation | Invocation)[] {
+  return operations ?? updates ?? [];
+}
 
 /**
- * Describes an entry that has been applied, and says which updates had no effect. A value is cut after `maxLength`
- * characters, and once the text is that long, the remaining updates are only counted.
+ * Describes the entry in words, without the conditions of its updates. The wording is stable, so programs may rely on
+ * it.
  */
-export function describeApplied(entry: Entry, results: readonly UpdateResult[], maxLength = Infinity): string {
-  const { updates = [] } = entry;
+export function describeEntry(entry: Entry): string {
+  const { members = [], lease, expired = [], leaseClockMs, skipTo } = entry;
+  const parts = members.map(({ kind, name }) => `${kind} ${name}`);
+  if (lease) parts.push(`lease for ${lease.node}`);
+  for (const item of itemsOf(entry)) parts.push(describeBriefly(item));
+  for (const [id] of expired) parts.push(`expiry of lease ${id}`);
+  if (skipTo) parts.push(`skip to instance ${skipTo}`);
+  if (leaseClockMs && parts.length === 0) parts.push(`lease clock ${leaseClockMs} ms`);
+  return parts.length === 1 ? parts[0]! : parts.join(", ");
+}
+
+const plainWrite: DescribeWrite = ({ key, value }) => `${key ? `${key} = ` : ""}${value ?? "(deleted)"}`;
+
+function describeBriefly(item: Operation | Invocation): string {
+  if (item.kind === "commit") return describeBriefly(item.call);
+  if (item.kind === "put") return plainWrite(item);
+  if (item.kind === "timer" || item.kind === "maintenance") return item.text;
+  if (item.kind !== "transaction") return describeItem(item, plainWrite);
+  return describeSteps(item.steps, (step) => `${step.op} ${"key" in step ? step.key : step.lease}`);
+}
+
+/**
+ * Describes an entry that has been applied: with its conditions, and with the operations that had no effect. This
+ * wording may change. A value is cut after `maxLength` characters, and once the text is that long, the remaining
+ * operations are only counted.
+ */
+export function describeApplied(entry: Entry, results: readonly OperationResult[], maxLength = Infinity): string {
+  const { operations = [] } = entry;
   const texts: string[] = [];
-  const write = ({ key, value }: Command) =>
+  const write: DescribeWrite = ({ key, value }) =>
     (key ? `${describeKey(key, maxLength)} = ` : "") + (value === null ? "(deleted)" : describeText(value, maxLength));
-  for (let length = 0; texts.length < updates.length && length < maxLength; length += texts.at(-1)!.length + 2) {
+  for (let length = 0; texts.length < operations.length && length < maxLength; length += texts.at(-1)!.length + 2) {
     const reason = whyNoEffect(results, texts.length);
-    const text = describeUpdate(updates[texts.length]!, write);
+    const text = describeItem(operations[texts.length]!, write);
     texts.push(reason === null ? text : `${text} (no effect: ${reason})`);
   }
-  const left = updates.length - texts.length;
+  const left = operations.length - texts.length;
   if (left > 0) {
     let failed = 0;
-    for (let position = texts.length; position < updates.length; position++) {
+    for (let position = texts.length; position < operations.length; position++) {
       if (!tookEffect(results, position)) failed++;
     }
     texts.push(`and ${left} more${failed === 0 ? "" : ` (${failed} with no effect)`}`);
@@ -43,23 +76,23 @@ export function describeApplied(entry: Entry, results: readonly UpdateResult[], 
   return describeParts(entry, texts);
 }
 
-/** Returns why the update at this position of an applied entry changed nothing; `null` if it took effect. */
-export function whyNoEffect(results: readonly UpdateResult[], position: number): string | null {
+/** Returns why the operation at this position of an applied entry changed nothing; `null` if it took effect. */
+export function whyNoEffect(results: readonly OperationResult[], position: number): string | null {
   if (tookEffect(results, position)) return null;
   const outcome = results[position];
   if (outcome === undefined) return "the instance was full";
-  if (outcome.expired) return "a late retry, or its session has expired";
-  if (!outcome.isNew && outcome.code !== "sessions_full") return `a duplicate from instance ${outcome.instanceNumber}`;
-  return cut(outcome.result ?? "the state machine changed nothing", MAX_REASON_LENGTH);
+  if (outcome.kind === "unknown") return "a late retry, or its session has expired";
+  const isReason = outcome.kind === "refused" && (outcome.isNew || outcome.code === "sessions_full");
+  return isReason ? cut(outcome.text, MAX_REASON_LENGTH) : `a duplicate from instance ${outcome.instanceNumber}`;
 }
 
 /**
- * Returns whether the update changed the state. A custom node class may report no results, and then all updates count
- * as applied.
+ * Returns whether the operation changed the state. A custom node class may report no results, and then all count as
+ * applied.
  */
-function tookEffect(results: readonly UpdateResult[], position: number): boolean {
+function tookEffect(results: readonly OperationResult[], position: number): boolean {
   const outcome = results[position];
-  return outcome === undefined ? results.length === 0 : outcome.applied && outcome.isNew;
+  return outcome === undefined ? results.length === 0 : outcome.kind === "applied" && outcome.isNew;
 }
 
 function cut(text: string, maxLength: number, needsQuotes?: (shown: string) => boolean): string {
@@ -94,17 +127,34 @@ function describeBookkeeping({ leaseClockMs, clusterId, idleUpTo, reservedBy }: 
   return idleUpTo === undefined ? "" : "eviction of idle sessions";
 }
 
-/** Example: `owner = b if the value is "a"`. `write` describes the key and the value. */
-export function describeUpdate(update: Update, write: (command: Command) => string): string {
-  const { quota, steps, expect, expectInstance } = update;
-  if (quota !== undefined) return `quota of ${quota} bytes`;
-  if (steps) return describeSteps(steps);
-  if (update.batch) return `batch of ${update.batch.map(([value]) => write({ value })).join(" and ")}`;
-  if (update.timer !== undefined) return `timer ${write(update)}`;
-  const conditions: string[] = [];
-  if (expect !== undefined) conditions.push(expect === null ? "there is no value" : `the value is ${quote(expect)}`);
-  if (expectInstance !== undefined) conditions.push(`instance ${expectInstance} set the value`);
-  return withConditions(write(update), conditions);
+/** Example: `owner = b if the value is "a"`. */
+export function describeItem(item: Operation | Invocation, write: DescribeWrite): string {
+  switch (item.kind) {
+    case "put": {
+      const { expect, expectInstance } = item;
+      const conditions: string[] = [];
+      if (expect !== undefined) {
+        conditions.push(expect === null ? "there is no value" : `the value is ${quote(expect)}`);
+      }
+      if (expectInstance !== undefined) conditions.push(`instance ${expectInstance} set the value`);
+      return withConditions(write(item), conditions);
+    }
+    case "transaction":
+      return describeSteps(item.steps, describeStep);
+    case "quota":
+      return `quota of ${item.bytes} bytes`;
+    case "rejection":
+      return "rejection of an update";
+    case "commit":
+      return describeItem(item.call, write);
+    case "command":
+      return write({ value: item.text });
+    case "batch":
+      return `batch of ${item.commands.map(([text]) => write({ value: text })).join(" and ")}`;
+    case "timer":
+    case "maintenance":
+      return `timer ${write({ value: item.text })}`;
+  }
 }
 
 /** Returns a value as it is, or as a JSON string if it could be mistaken for the words around it. */
@@ -117,8 +167,8 @@ export function describeKey(key: string, maxLength = Infinity): string {
   return cut(key, maxLength, (shown) => !/^[^\s"();*]+$/.test(shown));
 }
 
-function describeSteps(steps: readonly Step[]): string {
-  const shown = steps.slice(0, MAX_STEPS).map(describeStep);
+function describeSteps(steps: readonly Step[], describe: (step: Step) => string): string {
+  const shown = steps.slice(0, MAX_STEPS).map(describe);
   return `transaction (${shown.join("; ")}${steps.length > shown.length ? "; ..." : ""})`;
 }
 

@@ -70,6 +70,8 @@ export const MAX_PREFIX_DELETIONS = 128;
 
 /** Room beyond the quota for keys with a lease and those of elections, so that a full store blocks no lock. */
 export const LEASED_RESERVE_BYTES = 20_000;
+/** The same beyond `MAX_KEYS`. */
+export const RESERVED_KEYS = 200;
 
 /** The part of that room for the commands of a machine that add no key. */
 export const COMMAND_RESERVE_BYTES: number = LEASED_RESERVE_BYTES / 2;
@@ -199,6 +201,9 @@ export function idempotencyKeyError(key: unknown): string | null {
   if (typeof key === "string" && /^[^\p{Cc}\p{Cs}]{1,255}$/u.test(key)) return null;
   return "the idempotency key is invalid: use 1 to 255 printable characters, such as a UUID";
 }
+
+/** On a cluster with a state machine, only commits and restores write the keys with this prefix. */
+export const RESERVED_PREFIX = "_machine/";
 
 /** Starts the reserved lease IDs under which long results are kept. No client can name one. */
 export const RESULT_MARK = "=";

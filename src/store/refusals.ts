@@ -1,8 +1,6 @@
 // Why an update was not applied. A refusal has its code from where it arises, and only the code decides what happens
 // next, because a state machine can throw any text. Sessions keep codes and texts, and the size of a text counts
 // towards their limit, so a change of either changes the protocol.
-import type { Output } from "./entry.ts";
-import type { Applied } from "./state_machine.ts";
 import type { StepFailure } from "./steps.ts";
 
 /** The codes, each with the `cause` and the `kind` that clients get for it. */
@@ -14,7 +12,7 @@ const CODES = {
   values_full: ["no_room", "unavailable"],
   leases_full: ["no_room", "unavailable"],
   too_many_keys: ["no_room", "unavailable"],
-  /** No quorum has enough disk space or memory (see `stand_in.ts`). */
+  /** No quorum has enough disk space or memory. */
   shortage: ["no_room", "unavailable"],
   /** The answers that are kept for idempotency keys have used up their share of the store. */
   answers_full: ["no_room", "unavailable"],
@@ -51,6 +49,7 @@ const CODES = {
 
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
 
+/** The kinds of refusal. */
 export type RefusalCode = keyof typeof CODES;
 
 /** Returns the cause that clients get. A node with a later release may have sent a code that is unknown here. */
@@ -66,25 +65,14 @@ export function isRefusalCode(code: string | undefined): code is RefusalCode {
   return code !== undefined && Object.hasOwn(CODES, code);
 }
 
+/** Why an update or a call has not taken effect. */
 export interface Refusal {
+  /** Decides what happens next. */
   readonly code: RefusalCode;
+  /** The reason, for people. */
   readonly text: string;
-  /** The JSON that the machine has attached. It is as confidential as a command's result. */
+  /** Details as JSON. Those that a state machine has attached are as confidential as a command's result. */
   readonly data?: string;
-}
-
-/** What an update has done. Every refusal has a code. */
-export interface Outcome extends Applied {
-  readonly code?: string;
-  readonly data?: string;
-}
-
-export function refused({ code, text, data }: Refusal): Outcome {
-  return { applied: false, result: text, code, ...(data && { data }) };
-}
-
-export function refusedOutput({ code, text, data }: Refusal): Output {
-  return { refusal: text, code, ...(data && { data }) };
 }
 
 /** A symbol marks these errors, not a class, because a machine may bundle its own copy of the library. */
@@ -184,6 +172,15 @@ export const REFUSALS = {
     code: "answers_full",
     text: `the idempotency keys${token ? ` of token ${token}` : ""} fill their share of the store with ${bytes} bytes`,
   }),
+  duplicate: () => ({ code: "unavailable", text: "its session did not take it: open a new one, and try again" }),
+  deletesCommand: (names: readonly string[]) => ({
+    code: "argument",
+    text: `this machine deletes nothing: ${usageHint("command", names)}`,
+  }),
+  conditionalCommand: () => ({
+    code: "argument",
+    text: "commands of this machine have neither a key nor a condition: check the condition in the command",
+  }),
   keyReused: () => ({
     code: "key_reused",
     text: "the idempotency key was used for another command or argument: use a new key for each call",
@@ -265,6 +262,12 @@ export const STEP_FAILURES = {
   noLease: (id: string) => ["no_lease", `lease ${id} has ended or never existed`],
   leaseExists: (id: string) => ["lease_exists", `the lease ID ${id} is in use`],
 } satisfies Record<string, (...details: never[]) => FailedStep>;
+
+export function usageHint(kind: string, names: readonly string[]): string {
+  return names.length === 0
+    ? `it has no ${kind}`
+    : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
+}
 
 function mismatch(key: string, reason: string): FailedStep {
   return ["mismatch", `the key ${quote(key)} ${reason}`];

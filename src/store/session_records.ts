@@ -1,6 +1,4 @@
-// The session table and the results of updates, as plain data.
-import type { Update } from "./entry.ts";
-import type { Applied } from "./state_machine.ts";
+// The session table, as plain data.
 import type { Row } from "./steps.ts";
 import type { StoreState } from "./store.ts";
 
@@ -52,29 +50,3 @@ export interface SessionsState {
  * @internal
  */
 export type SessionTable = Omit<SessionsState, "machine" | "store">;
-
-/** The result of an update. */
-export interface UpdateResult extends Applied {
-  /** The update. */
-  readonly update: Update;
-  /** The instance that applied it. */
-  readonly instanceNumber: number;
-  /** Whether its session expired, in which case it may or may not have been applied earlier. */
-  readonly expired: boolean;
-  /** False for a duplicate of an update that was already processed. */
-  readonly isNew: boolean;
-  /** The revision of a write to the store. */
-  readonly revision?: number;
-  /**
-   * The `RefusalCode` of an update that was not applied. A stored session may lack it.
-   *
-   * @internal
-   */
-  readonly code?: string;
-  /**
-   * The data of a `Refusal`, as JSON. It may be absent in the same case, or once newer data has displaced it.
-   *
-   * @internal
-   */
-  readonly data?: string;
-}

@@ -1,8 +1,8 @@
 import { invariant } from "../paxos/chain/invariant.ts";
 import type { Store } from "./store.ts";
 import type { Draft } from "../common/draft.ts";
-import type { Update } from "./entry.ts";
-import { keptResult, LONG_RESULT } from "./long_results.ts";
+import type { Outcome, SessionResult, SessionTag } from "./operations.ts";
+import { isLong, keptResult, LONG_RESULT } from "./long_results.ts";
 import {
   MAX_ACTIVE_SESSION_BYTES,
   MAX_ACTIVE_SESSIONS,
@@ -12,10 +12,10 @@ import {
   RENEWAL_RESERVE,
 } from "./limits.ts";
 import { truncatedResult } from "./results.ts";
-import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
+import type { SessionState, SessionTable } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
-import { isRenewal, POSITIONS, revisionAt } from "./steps.ts";
-import { type Outcome, REFUSALS, refused } from "./refusals.ts";
+import { isRenewal, POSITIONS, revisionAt, type Step } from "./steps.ts";
+import { type Refusal, type RefusalCode, REFUSALS } from "./refusals.ts";
 
 export type * from "./session_records.ts";
 /** The limits of the session table. Only simulations change them. */
@@ -30,8 +30,8 @@ export interface SessionLimits {
   readonly maxActiveBytes: number;
 }
 
-/** What `Sessions` needs from the `ChainState` that owns it. */
-export type SessionOwner = Readonly<{ store: Store; hasMachine: boolean }>;
+/** An update, or the operation that was made of it. Its steps show whether it only renews leases. */
+export type Tagged = Readonly<{ session: SessionTag; steps?: readonly Step[] }>;
 
 /** Remembers the last update of each client, so that an update is applied once even if several instances contain it. */
 export class Sessions {
@@ -62,7 +62,7 @@ export class Sessions {
   #oldestUse: number | null = null;
 
   /** `maxSessions` must be the same on all nodes, and is only changed in simulations. */
-  constructor(private readonly state: SessionOwner, maxSessions?: number) {
+  constructor(private readonly store: Store, maxSessions?: number) {
     this.#maxSessions = maxSessions;
   }
 
@@ -87,7 +87,7 @@ export class Sessions {
   }
 
   /** Returns the instance in which the session of an update was last used or opened. */
-  lastUseOf({ session: [openedAt, id] }: Update): number {
+  lastUseOf({ session: [openedAt, id] }: Tagged): number {
     return this.#sessions.get(id)?.state[3] ?? openedAt;
   }
 
@@ -106,27 +106,36 @@ export class Sessions {
   }
 
   /** Returns the result of an update; `null` if it has not been applied yet. */
-  resultOf(update: Update, instanceNumber: number): UpdateResult | null {
+  resultOf(update: Tagged, instanceNumber: number): SessionResult | null {
     const [openedAt, id, sequence] = update.session;
     const known = this.#sessions.get(id)?.state;
     // IDs are random. If two sessions share one anyway, the later one replaces the other.
     if (known === undefined || openedAt > known[0]) {
-      if (openedAt <= this.#watermark) return expired(update, instanceNumber);
+      if (openedAt <= this.#watermark) return unknown(instanceNumber);
       // A session above the watermark was never evicted, so none of its updates can have been applied.
       return openedAt <= this.#closedUpTo && !isRenewal(update.steps) ? this.refusalOf(update, instanceNumber) : null;
     }
-    if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
+    if (openedAt < known[0] || sequence < known[2]) return unknown(instanceNumber);
     if (sequence > known[2]) return null;
     const [, , , appliedAt, applied, result] = known;
-    const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
-    if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
-    if (applied && result === LONG_RESULT && this.state.hasMachine) {
-      const kept = keptResult(this.state.store, id);
-      return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
-    }
-    const code = this.#refusalCodes.get(id)?.[1];
+    const cached = { instanceNumber: appliedAt, isNew: false };
+    if (!applied) return { kind: "refused", ...this.#refusalFor(id, result), ...cached };
+    if (typeof result === "number") return { kind: "applied", revision: revisionAt(appliedAt, result), ...cached };
+    if (result === undefined) return { kind: "applied", ...cached };
+    const whole = result === LONG_RESULT ? keptResult(this.store, id) : result;
+    return whole === undefined ? unknown(instanceNumber) : { kind: "applied", result: whole, ...cached };
+  }
+
+  /** A session from an early release has no code, and perhaps no text. */
+  #refusalFor(id: string, text: SessionState[5]): Refusal {
+    const fallback = REFUSALS.noReason();
+    const code = this.#refusalCodes.get(id)?.[1] as RefusalCode | undefined;
     const data = this.#refusalData.get(id)?.[1];
-    return result === undefined ? cached : { ...cached, result, ...(code && { code }), ...(data && { data }) };
+    return {
+      code: code ?? fallback.code,
+      text: typeof text === "string" ? text : fallback.text,
+      ...(data && { data }),
+    };
   }
 
   /**
@@ -135,45 +144,49 @@ export class Sessions {
    *
    * @internal
    */
-  screen(update: Update, instanceNumber: number): UpdateResult | null {
+  screen(update: Tagged, instanceNumber: number): SessionResult | null {
     const known = this.resultOf(update, instanceNumber);
     if (known !== null) return known;
     const [openedAt, id] = update.session;
     // Only a faulty client claims a future instance. A later copy could be applied, so the outcome is unknown.
-    if (openedAt > instanceNumber) return { update, instanceNumber, applied: false, expired: true, isNew: true };
+    if (openedAt > instanceNumber) return { ...unknown(instanceNumber), isNew: true };
     const capacity = isRenewal(update.steps) ? 1 + RENEWAL_RESERVE : 1;
     if (this.fullness >= capacity && !this.#sessions.has(id)) {
       // `closedUpTo` does not stop a later copy of a renewal, so its outcome is unknown.
-      if (capacity > 1) return expired(update, instanceNumber);
+      if (capacity > 1) return unknown(instanceNumber);
       // "Not chosen" is final, so duplicates must still be refused after space is freed.
       this.#closedUpTo = openedAt;
       return this.refusalOf(update, instanceNumber);
     }
-    const isFull = this.grows && this.#sessionBytes >= capacity * this.limits.maxActiveBytes;
-    return isFull ? this.record(update, instanceNumber, refused(REFUSALS.sessionsFull())) : null;
+    if (!this.grows || this.#sessionBytes < capacity * this.limits.maxActiveBytes) return null;
+    const outcome = { kind: "refused", ...REFUSALS.sessionsFull() } as const;
+    this.record(update.session, instanceNumber, outcome);
+    return { ...outcome, instanceNumber, isNew: true };
   }
 
   /**
-   * Remembers the outcome of an update for its duplicates. `revision` is given for an update of the store.
+   * Remembers the outcome of an update for its duplicates. A fixed-size table then evicts the least recently used
+   * sessions.
    *
    * @internal
    */
-  record(update: Update, instanceNumber: number, given: Outcome, revision?: number): UpdateResult {
-    const { applied, result, code, data } = given;
-    const [openedAt, id, sequence] = update.session;
-    if (applied && revision !== undefined && result === undefined) {
-      this.#remember([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
-      return { applied, update, instanceNumber, expired: false, isNew: true, revision };
+  record(
+    [openedAt, id, sequence]: SessionTag,
+    instanceNumber: number,
+    outcome: Outcome & { kind: "applied" | "refused" },
+  ): void {
+    if (this.#refusalCodes.delete(id)) this.#dropData(id);
+    if (outcome.kind === "applied") {
+      // The session has room for a result or for the position.
+      const { result, revision = 0 } = outcome;
+      const kept = result === undefined ? revision % POSITIONS : isLong(result) ? LONG_RESULT : result;
+      this.#put([openedAt, id, sequence, instanceNumber, true, kept]);
+    } else {
+      this.#refusalCodes.set(id, [id, outcome.code]);
+      if (outcome.data !== undefined) this.#addData([id, outcome.data]);
+      this.#put([openedAt, id, sequence, instanceNumber, false, truncatedResult(outcome.text)]);
     }
-    if (result === undefined) {
-      this.#remember([openedAt, id, sequence, instanceNumber, applied]);
-      return { applied, update, instanceNumber, expired: false, isNew: true };
-    }
-    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result)], given);
-    const outcome = { applied, result, update, instanceNumber, expired: false, isNew: true };
-    if (!applied && code !== undefined) return { ...outcome, code, ...(data && { data }) };
-    // The session has room for a result or for the position, so a retry gets no revision.
-    return applied && revision !== undefined ? { ...outcome, revision } : outcome;
+    while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
   }
 
   /**
@@ -183,9 +196,9 @@ export class Sessions {
    *
    * @internal
    */
-  protected refusalOf(update: Update, instanceNumber: number): UpdateResult {
-    const result = expired(update, instanceNumber);
-    return update.session[2] > 1 ? result : { ...result, expired: false, ...refused(REFUSALS.sessionsFull()) };
+  protected refusalOf({ session }: Tagged, instanceNumber: number): SessionResult {
+    if (session[2] > 1) return unknown(instanceNumber);
+    return { kind: "refused", ...REFUSALS.sessionsFull(), instanceNumber, isNew: false };
   }
 
   /** Returns the new watermark after a session is evicted. */
@@ -193,19 +206,7 @@ export class Sessions {
     return Math.max(watermark, dropped[3]);
   }
 
-  /** Stores a session. A fixed-size table then evicts the least recently used ones. */
-  #remember(session: SessionState, outcome?: Outcome): void {
-    const id = session[1];
-    if (outcome?.code !== undefined) this.#refusalCodes.set(id, [id, outcome.code]);
-    else this.#refusalCodes.delete(id);
-    if (outcome?.data !== undefined) this.#addData([id, outcome.data]);
-    else this.#dropData(id);
-    this.#put(session);
-    while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
-  }
-
   #addData(pair: readonly [id: string, data: string]): void {
-    this.#dropData(pair[0]);
     this.#refusalData.set(pair[0], pair);
     this.#refusalBytes += valueBytes(pair) + 1;
     while (this.#refusalBytes >= MAX_CACHED_REFUSAL_BYTES) this.#dropData(this.#refusalData.keys().next().value!);
@@ -286,6 +287,6 @@ export class Sessions {
   }
 }
 
-function expired(update: Update, instanceNumber: number): UpdateResult {
-  return { update, instanceNumber, applied: false, expired: true, isNew: false };
+function unknown(instanceNumber: number): SessionResult {
+  return { kind: "unknown", instanceNumber, isNew: false };
 }

@@ -1,5 +1,5 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
-import type { Output, Update } from "./entry.ts";
+import type { Operation, Output } from "./operations.ts";
 import { jsonBytes } from "./limits.ts";
 import type { KeyLease } from "./steps.ts";
 
@@ -56,28 +56,31 @@ export function scalarBytes(value: unknown): number {
   return digits;
 }
 
-/** A list whose elements never change, with its size as JSON in bytes. */
-
-export function updateBytes(update: Update): number {
+/** Returns the JSON size of an update, in a client's form or in a node's. */
+export function updateBytes(update: object): number {
   let bytes = 1;
   for (const key in update) {
-    const value = update[key as keyof Update];
+    const value = update[key as keyof object];
     if (value !== undefined) bytes += key.length + '"":,'.length + valueBytes(value);
   }
   return bytes;
+}
+
+/** Returns about the JSON size of an operation. */
+export function operationBytes(operation: Operation): number {
+  return operation.kind === "commit" ? updateBytes(operation.call) + outputBytes(operation) : updateBytes(operation);
 }
 
 /** A proposer checks the size of a new output against several limits. */
 let lastOutput: readonly [Output, bytes: number] | undefined;
 
 /** Returns about the JSON size of an output, without the names of its fields. */
-export function outputBytes(output: Output | null): number {
-  if (output === null) return 0;
+export function outputBytes(output: Output): number {
   if (output === lastOutput?.[0]) return lastOutput[1];
-  let bytes = valueBytes(output.result ?? output.refusal ?? "");
-  if (output.data !== undefined) bytes += valueBytes(output.data);
+  let bytes = valueBytes(output.result ?? output.failure?.text ?? "");
+  if (output.failure?.data !== undefined) bytes += valueBytes(output.failure.data);
   if (output.folded !== undefined) bytes += valueBytes(output.folded);
-  for (const part of output.writes ?? []) bytes += valueBytes(part) + 1;
+  for (const part of output.writes) bytes += valueBytes(part) + 1;
   lastOutput = [output, bytes];
   return bytes;
 }

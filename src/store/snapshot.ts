@@ -3,7 +3,14 @@ import type { Contents } from "./rows/contents.ts";
 import type { LeaseClockState } from "./lease_clock.ts";
 import type { MemberList } from "./members.ts";
 import type { SessionsState } from "./sessions.ts";
-import type { RunningMachine } from "./state_machine.ts";
+
+/** The state machine that is active in the cluster. */
+export interface RunningMachine {
+  /** The name of the machine. */
+  readonly name: string;
+  /** The version of its data. In a snapshot, that of data without a header. */
+  readonly version: number;
+}
 
 /** The replicated state at the start of an instance, as plain data. */
 export interface Snapshot extends SessionsState {

@@ -36,11 +36,3 @@ export interface CommandPlace {
 
 /** The property of a machine without a cluster that holds the place of its next call. */
 export const PLACE: unique symbol = Symbol.for("paxos.place") as never;
-
-/** The state machine that is active in the cluster. */
-export interface RunningMachine {
-  /** The name of the machine. */
-  readonly name: string;
-  /** The version of its data. In a snapshot, that of data without a header. */
-  readonly version: number;
-}

@@ -1,12 +1,11 @@
-import { type Change, isKeyChange, type StoredLease, weightOf } from "./rows/changes.ts";
+import { type Change, changeBytes, isKeyChange, OVERHEAD_BYTES, type StoredLease } from "./rows/changes.ts";
 import { Contents } from "./rows/contents.ts";
 import type { History } from "./rows/history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./rows/listing.ts";
 import { valueBytes } from "./sizes.ts";
-import type { Command } from "./state_machine.ts";
 import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
 import type { Table } from "./rows/table.ts";
-import { attributesOf, createRevisionOf, createRow, withValue } from "./rows/row.ts";
+import { attributesOf, createRevisionOf, createRow, hasAttributes, jsonBytesOfRow, withValue } from "./rows/row.ts";
 import { invariant } from "../paxos/chain/invariant.ts";
 
 export type { StoredLease };
@@ -146,26 +145,19 @@ export class Store {
     return { ...page, revision: Math.max(revision, page.next ? revisionOf(page.next) : 0) };
   }
 
-  keys(prefix: string): Iterable<string> {
-    return Iterator.from(this.rows.withPrefix(prefix)).map(([key]) => key);
-  }
-
-  /** Sets or deletes a key provisionally. */
-  write({ key = "", value }: Command, revision: number, attributes?: KeyAttributes): void {
-    this.rows.set(key, value === null ? undefined : this.nextRow(key, value, revision, attributes));
-  }
-
-  /** @internal Returns a key's row after a write. Without `attributes`, it keeps only its lock index. */
-  nextRow(name: string, value: string, revision: number, attributes?: KeyAttributes): Row {
-    const old = this.rows.get(name);
+  /** Sets or deletes a key provisionally. Without `attributes`, it keeps only its lock index. */
+  write(key: string, value: string | null, revision: number, attributes?: KeyAttributes): void {
+    const { rows } = this.contents;
+    if (value === null) return rows.set(key, undefined);
+    const old = rows.get(key);
     const { lockIndex } = attributesOf(old);
-    // Sharing the old row's key would leave holes around it in the heap.
-    const key = unhashedCopy(name);
     const created = old === undefined ? revision : createRevisionOf(old);
-    return createRow(key, value, revision, created, attributes ?? (lockIndex ? { lockIndex } : undefined));
+    attributes ??= lockIndex ? { lockIndex } : undefined;
+    // Sharing the old row's key would leave holes around it in the heap.
+    rows.set(key, createRow(unhashedCopy(key), value, revision, created, attributes));
   }
 
-  /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
+  /** Ends a lease, and starts its lock delay. Its keys are deleted or released. */
   endLease(lease: StoredLease, revision: number): void {
     // The order of the index depends on when this node last restored a snapshot.
     const keys = [...this.contents.keysByLease.get(lease.id) ?? []].sort();
@@ -176,7 +168,7 @@ export class Store {
       const row = this.rows.get(key);
       const { lease: _, ...attributes } = attributesOf(row);
       if (lease.behavior !== "release") this.rows.set(key, undefined);
-      else this.write({ key, value: row![1] }, revision, Object.keys(attributes).length > 0 ? attributes : undefined);
+      else this.write(key, row![1], revision, Object.keys(attributes).length > 0 ? attributes : undefined);
     }
     this.leases.set(lease.id, delayedKeys.length > 0 ? { ...lease, revision, delayedKeys } : undefined);
   }
@@ -190,8 +182,8 @@ export class Store {
       [...this.contents.delays.get(key) ?? []].some((id) =>
         this.leases.replaced.has(id) && id !== attributesOf(old).lease
       );
-    return [...this.rows.replaced].some(([key, old]) => {
-      const id = attributesOf(this.rows.get(key)).lease;
+    return [...this.rows.replaced].some(([key, { old, item }]) => {
+      const id = attributesOf(item).lease;
       return (id !== undefined && id !== attributesOf(old).lease && !!this.lease(id)?.lockDelayMs) ||
         wasDelayed(key, old);
     });
@@ -199,7 +191,7 @@ export class Store {
 
   /** Ends the `endsWhenEmpty` leases that the provisional changes have left without keys. */
   endEmptyLeases(): void {
-    for (const old of this.leases.size === 0 ? [] : this.rows.replaced.values()) {
+    for (const { old } of this.rows.replaced.values()) {
       const id = attributesOf(old).lease;
       if (id !== undefined && this.lease(id)?.endsWhenEmpty && !this.contents.keysByLease.has(id)) {
         this.leases.set(id, undefined);
@@ -211,12 +203,20 @@ export class Store {
   provisional(revision: number): Provisional {
     const { rows, leases } = this;
     const changes: Change[] = [];
-    for (const [key, old] of rows.replaced) {
-      const row = rows.get(key);
-      if (row !== old) changes.push(row ?? [key, null, instanceOf(revision), revision % POSITIONS]);
+    let weight = OVERHEAD_BYTES;
+    for (const [key, { old, item, bytes }] of rows.replaced) {
+      if (item === old) continue;
+      const change: Change = item ?? [key, null, instanceOf(revision), revision % POSITIONS];
+      changes.push(change);
+      // The table has just measured the row.
+      weight += OVERHEAD_BYTES + (item && !hasAttributes(item) ? jsonBytesOfRow(item, bytes) : changeBytes(change));
     }
-    for (const [id, old] of leases.replaced) if (leases.get(id) !== old) changes.push(leases.get(id) ?? id);
-    return { changes, weight: weightOf(changes) };
+    for (const [id, { old, item }] of leases.replaced) {
+      if (item === old) continue;
+      changes.push(item ?? id);
+      weight += OVERHEAD_BYTES + changeBytes(item ?? id);
+    }
+    return { changes, weight };
   }
 
   /** Makes the provisional changes final, and records them for the history and for the revisions of lists. */
@@ -233,7 +233,7 @@ export class Store {
       const floor = deletions.at(-MAX_DELETIONS - 1)?.[1] ?? this.#revisions.floor;
       this.#revisions = { ...this.#revisions, deletions: deletions.slice(-MAX_DELETIONS), floor };
     }
-    for (const [id, old] of this.leases.replaced) {
+    for (const [id, { old }] of this.leases.replaced) {
       const liveSince = old?.delayedKeys === undefined ? old?.createRevision : undefined;
       if (this.lease(id)?.createRevision === liveSince) continue;
       this.#revisions = { ...this.#revisions, leasesRevision: revision };

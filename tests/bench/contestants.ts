@@ -1,6 +1,5 @@
 // paxos and etcd behind one interface. Each has three nodes on loopback, and its clients share one connection per node.
-import type { Update } from "../../src/store/entry.ts";
-import type { ClientResponse } from "../../src/protocol/requests.ts";
+import type { ClientResponse, ClientUpdate } from "../../src/protocol/requests.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
@@ -152,7 +151,7 @@ export async function paxosContestant(
     const opened = await connection.ask({ operation: "open" });
     if (opened?.result !== "opened") throw new Error(`no session: ${JSON.stringify(opened)}`);
     let sequence = 0;
-    return async (command: Omit<Update, "session">) => {
+    return async (command: Omit<ClientUpdate, "session">) => {
       const update = { session: [...opened.session, ++sequence], ...command };
       let response = await connection.ask({ operation: "propose", update, timeoutMs: TIMEOUT_MS });
       if (response?.result === "redirected") {

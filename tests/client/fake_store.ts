@@ -1,12 +1,11 @@
 // A scripted node with a small store, for client calls that make several requests.
-import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
-import type { Update } from "../../src/store/entry.ts";
+import type { ClientRequest, ClientResult, ClientUpdate } from "../../src/protocol/requests.ts";
 import { ALL_VALUES } from "../../src/store/limits.ts";
 import { type KeyAttributes, revisionAt, type Row, type SetStep } from "../../src/store/steps.ts";
 import { RESPONSES } from "../protocol/samples.ts";
 import { type Script, withSessions } from "./virtual.ts";
 
-type Write = Omit<Update, "session">;
+type Write = Omit<ClientUpdate, "session">;
 
 interface Item {
   readonly value: string;

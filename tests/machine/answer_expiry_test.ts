@@ -1,6 +1,6 @@
 import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/kept_answers.ts";
 import { TIME_DIGITS } from "../../src/machine/timers/timer_rows.ts";
-import { TIMER_PREFIX } from "../../src/store/machine_keys.ts";
+import { TIMER_PREFIX } from "../../src/machine/machine_keys.ts";
 import type { Step } from "../../src/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";

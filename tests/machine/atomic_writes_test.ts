@@ -1,6 +1,6 @@
 // A command may catch the error of a write, and then commits whatever that has left behind.
 import { collection, each, machine } from "../../src/machine/machine.ts";
-import { LAYOUT_KEY } from "../../src/store/machine_keys.ts";
+import { LAYOUT_KEY } from "../../src/machine/machine_keys.ts";
 import { Workspace } from "../../src/machine/run/workspace.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
 import { assertEquals, assertThrows } from "../assert.ts";

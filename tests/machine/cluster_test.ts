@@ -1,7 +1,6 @@
 // Machines beside the store, on virtual time.
 import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
-import type { ProposedResult } from "../../src/protocol/requests.ts";
-import type { Update } from "../../src/store/entry.ts";
+import type { ClientUpdate, ProposedResult } from "../../src/protocol/requests.ts";
 import type { Step } from "../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
@@ -45,7 +44,7 @@ function start(Machine: AnyMachineClass, ceiling?: number) {
     cluster.run(5000);
   };
   restart(NAMES);
-  const propose = (value: string | null, more: Partial<Update> = {}, name = "A") => {
+  const propose = (value: string | null, more: Partial<ClientUpdate> = {}, name = "A") => {
     const answers: unknown[] = [];
     cluster.answered = (response) => answers.push(response);
     cluster.propose(name, value, more);

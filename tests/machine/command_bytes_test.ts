@@ -1,6 +1,6 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { statusFindings } from "../../src/node/status/findings.ts";
-import { bytesByToken, chargeChanges } from "../../src/machine/run/commands/command_bytes.ts";
+import { bytesByToken, chargeChanges } from "../../src/store/growth_by_token.ts";
 import { type Share, Store } from "../../src/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";

@@ -2,8 +2,8 @@
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { NodeOptions } from "../../src/node/ports.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
-import type { ProposedResult } from "../../src/protocol/requests.ts";
-import type { SessionTag, Update } from "../../src/store/entry.ts";
+import type { ClientUpdate, ProposedResult } from "../../src/protocol/requests.ts";
+import type { SessionTag } from "../../src/store/operations.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 import type { AnyMachineClass } from "./machines.ts";
@@ -79,7 +79,7 @@ export class MachineCluster extends VirtualCluster {
   }
 
   /** Sends an update as a client does: again and again, to one node after the other, until it has an outcome. */
-  submit(update: Omit<Update, "session">, first = 0): { outcome?: ProposedResult } {
+  submit(update: Omit<ClientUpdate, "session">, first = 0): { outcome?: ProposedResult } {
     const session = this.#freeSessions.pop() ?? [this.nodes[0]!.instanceNumber, `m${++this.#sessions}`, 1] as const;
     const call: { outcome?: ProposedResult } = {};
     const requestId: string = `+${session[1]}.${session[2]}`;
@@ -101,7 +101,7 @@ export class MachineCluster extends VirtualCluster {
   }
 
   /** Returns the outcome of an update. */
-  write(update: Omit<Update, "session">): ProposedResult {
+  write(update: Omit<ClientUpdate, "session">): ProposedResult {
     const call = this.submit(update);
     assert(this.runUntil(() => call.outcome !== undefined), "the update has no outcome");
     return call.outcome!;

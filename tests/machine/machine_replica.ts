@@ -2,10 +2,10 @@
 import { type DataVersion, dataVersionReader } from "../../src/machine/deploys/data_version.ts";
 import { DerivedIndexes } from "../../src/machine/indexes/derived_indexes.ts";
 import { watchedKey } from "../../src/machine/indexes/reader.ts";
-import { headerOf, type Program, programOf } from "../../src/machine/program.ts";
+import { type Program, programOf } from "../../src/machine/program.ts";
 import type { ReadSet } from "../../src/machine/run/queries/read_set.ts";
 import { type Rows, Workspace } from "../../src/machine/run/workspace.ts";
-import type { Write } from "../../src/store/entry.ts";
+import type { Write } from "../../src/store/operations.ts";
 import type { Row } from "../../src/store/steps.ts";
 import { Store } from "../../src/store/store.ts";
 import { assert } from "../assert.ts";
@@ -22,7 +22,7 @@ export class MachineReplica {
   constructor(machine: AnyMachine, rows: readonly Row[] = []) {
     this.program = programOf(machine)!;
     this.store.rows.load(rows);
-    this.data = dataVersionReader(this.store, headerOf({ name: "", version: 1 }), this.program);
+    this.data = dataVersionReader(this.store, () => 1, this.program);
     this.indexes = new DerivedIndexes(this.store, this.program, this.data);
   }
 
@@ -37,13 +37,15 @@ export class MachineReplica {
   }
 
   apply(writes: readonly Write[], ending: "commit" | "rollBack" = "commit"): void {
-    for (const [key, value] of writes) this.store.write({ key, value }, 1);
+    for (const [key, value] of writes) this.store.write(key, value, 1);
     this.store.rows[ending]();
   }
 
   /** Returns the writes of a command, without applying them. */
   run(call: unknown[], keys = this.workspace()): Write[] {
-    keys.run(() => this.program.command(keys, { value: JSON.stringify(call) }, PLACE));
+    keys.run(() =>
+      this.program.command(keys, { kind: "command", session: [0, "", 0], text: JSON.stringify(call) }, PLACE)
+    );
     return keys.writes;
   }
 

@@ -8,7 +8,7 @@ import {
   setTime,
   walk,
 } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
+import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { MachineReplica } from "./machine_replica.ts";
 import { ByPrice, CENTS, Cents } from "./shops.ts";
@@ -132,7 +132,7 @@ Deno.test("during a conversion, a call reads as much as before, and a key withou
   const keys = [...Array.from({ length: 45_000 }, (_, id) => `${id}`), "z"];
   const items = { words: keys.map((key) => [key, "abc"] as const) };
   next.restore(migrate(words(), { version: 1, items }).save());
-  next.apply(migrationUpdate(2), 100);
+  next.apply(migrationCall(2), 100);
   assertEquals(next.ask("size"), 45_001);
   assertThrows(() => next.do("put", "k".repeat(1005)), Error, "must wait for the migration");
 });

@@ -1,7 +1,6 @@
 import { action, collection, collectionsOf, each, machine, migrate, withSchema } from "../../src/machine/machine.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { text } from "./schemas.ts";
-import type {} from "./types.ts";
 
 const MINIMAL = { name: "shop", collections: { orders: collection<number, number>() }, commands: {} };
 

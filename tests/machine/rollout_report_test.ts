@@ -1,5 +1,5 @@
 import { collection, each, eachTimer, machine } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
+import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
@@ -8,7 +8,7 @@ import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
 import { BY_PRICE, CENTS, Cents, EUROS, Euros } from "./shops.ts";
 import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
-import type { Update } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { Call } from "../../src/machine/run/call.ts";
 import { machineOptions } from "./machines.ts";
 import { stopsRollout } from "../../src/protocol/diagnostic.ts";
@@ -158,7 +158,7 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   const cluster = new MachineCluster(machine({ ...EUROS, timeLimitMs: 10_000 }));
   const node = nodeOf(cluster, "A");
   const { scheduler, timeLimit } = machineRuntimeOf(node)!.calls;
-  const { value, timer } = migrationUpdate(1);
+  const { value, timer } = migrationCall(1);
   scheduler.usage.add("pages", new Call("maintenance", value), 9000);
   for (const laterMs of [0, 60_000, 180_000]) {
     timeLimit.remember({ id: timer, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
@@ -176,7 +176,7 @@ Deno.test("a switch that lacks room says so", async () => {
 });
 
 Deno.test("the text log hides a page, unless its entry has a command too", () => {
-  const page: Update = migrationUpdate(2);
+  const page: ClientUpdate = migrationCall(2);
   const isHidden = (...updates: typeof page[]) =>
     new IdleFilter().filter({ kind: "chosen", instanceNumber: 1, entry: { updates }, results: [] } as never) === null;
   assertEquals(isHidden(page), true);

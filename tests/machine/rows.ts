@@ -1,10 +1,11 @@
 // Reaches the rows of a machine without a cluster, as a deploy, a repair or a single page of a migration does.
 import { encodeKey } from "../../src/machine/define/key_encoding.ts";
 import type { Key } from "../../src/machine/machine.ts";
-import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
+import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
 import type { Row } from "../../src/store/steps.ts";
 import type { AnyMachine } from "./machines.ts";
-import type { Update } from "../../src/store/entry.ts";
+import { standaloneOf } from "../../src/machine/define/standalone.ts";
+import type { SingleCall } from "../../src/store/operations.ts";
 
 export function rowsOf(machine: AnyMachine): [key: string, value: string][] {
   return (machine.save() as Row[]).map(([key, value]) => [key, value]);
@@ -20,16 +21,16 @@ export function takeOver<M extends AnyMachine>(machine: M, from: AnyMachine): M 
   return machine;
 }
 
-function apply(machine: AnyMachine, update: Update): void {
-  const { applied, result } = machine.apply(update, 1);
+function apply(machine: AnyMachine, call: SingleCall): void {
+  const { applied, result } = standaloneOf(machine).run(call, 1);
   if (!applied) throw new Error(result);
 }
 
 export function repair(machine: AnyMachine, key: string, item: unknown): void {
   const value = JSON.stringify([".repair", { key, value: JSON.stringify(item) }]);
-  apply(machine, { value, session: [0, "", 0] });
+  apply(machine, { kind: "command", text: value, session: [0, "", 0] });
 }
 
 export function runPage(machine: AnyMachine, version: number): void {
-  apply(machine, migrationUpdate(version));
+  apply(machine, migrationCall(version));
 }

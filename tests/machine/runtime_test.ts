@@ -3,8 +3,9 @@ import { FollowingNode } from "../../src/mod.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "../../src/machine/run/commands/invariants.ts";
 import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { PLAIN_RUNTIME } from "../../src/machine/run/plain_runtime.ts";
-import { migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
-import type { Entry, Update } from "../../src/store/entry.ts";
+import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
 import { withParts } from "../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
@@ -20,7 +21,7 @@ const Counter = machine({
   queries: { count: ({ counts }) => counts.get("all") },
 });
 
-const ADD: Update = { value: '["add"]', session: [0, "direct", 1] };
+const ADD: ClientUpdate = { value: '["add"]', session: [0, "direct", 1] };
 
 Deno.test("the built-in store has the plain runtime", () => {
   assert(new VirtualCluster().node("A").execution.runtime === PLAIN_RUNTIME);
@@ -28,7 +29,7 @@ Deno.test("the built-in store has the plain runtime", () => {
 
 Deno.test("the stored form of a maintenance update never changes", () => {
   const expected = String.raw`{"value":"[\".migrate\",2]","session":[0,"",0],"timer":"_machine/.upkeep"}`;
-  assertEquals(JSON.stringify(migrationUpdate(2)), expected);
+  assertEquals(JSON.stringify(migrationCall(2)), expected);
 });
 
 Deno.test("an output stays current after a plain write, but not after a command", () => {

@@ -1,7 +1,7 @@
 import vm from "node:vm";
 import { collection, machine } from "../../src/machine/machine.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
-import type { Update } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { SortedMap } from "../../src/common/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { sampledTest, scaledTest, systemTest } from "../permissions.ts";
@@ -308,7 +308,7 @@ Deno.test("a slow command that no session records holds up no other", () => {
 });
 
 /** A runs a slow command while it is cut off. The others decide `meanwhile`, and A learns of that from a snapshot. */
-function countAfter(meanwhile: Omit<Update, "session">): [count: number, runs: number] {
+function countAfter(meanwhile: Omit<ClientUpdate, "session">): [count: number, runs: number] {
   const cluster = new MachineCluster(Counter);
   cluster.command("add", 0);
   let runs = 0;

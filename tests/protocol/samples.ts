@@ -1,10 +1,10 @@
 // A sample of each message, request and response. The mapped types enforce that none is missing.
-import type { Entry, Update } from "../../src/store/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import type { ClientRequest, ClientResponse, ClientUpdate } from "../../src/protocol/requests.ts";
 import type { PeerMessage } from "../../src/protocol/messages.ts";
-import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { id } from "../paxos/instance/ids.ts";
 
-const UPDATE: Update = {
+const UPDATE: ClientUpdate = {
   value: 'h\u00e9 "\n\ud800',
   key: "k",
   expect: null,

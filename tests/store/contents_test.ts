@@ -1,4 +1,4 @@
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../src/store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../src/machine/machine_keys.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
 import { assertEquals } from "../assert.ts";
 

@@ -1,13 +1,14 @@
 // The direct commit of a command's writes is a shortcut, so it must leave exactly the same state as a transaction.
 import { collection, machine } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/define/random.ts";
-import { maintenanceUpdate, migrationUpdate } from "../../src/machine/run/maintenance_updates.ts";
+import { maintenanceCall, migrationCall } from "../../src/machine/run/maintenance_updates.ts";
 import { CommandWriter } from "../../src/machine/run/commands/command_writer.ts";
 import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/kept_answers.ts";
 import { headerOf, programOf } from "../../src/machine/program.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../../src/store/machine_keys.ts";
-import { timerUpdate } from "../../src/machine/timers/timer_rows.ts";
-import type { Output, Update, Write } from "../../src/store/entry.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../../src/machine/machine_keys.ts";
+import { dueTimer } from "../../src/machine/timers/timer_rows.ts";
+import type { Output, Write } from "../../src/store/operations.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import {
   COMMAND_RESERVE_BYTES,
   DEFAULT_QUOTA_BYTES,
@@ -21,7 +22,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { set } from "./replica.ts";
 
-type Call = readonly [Update, Output?];
+type Call = readonly [ClientUpdate, Output?];
 
 const Notes = machine({
   name: "notes",
@@ -29,7 +30,7 @@ const Notes = machine({
   commands: {},
 });
 
-const COMMAND: Update = { value: '["write"]', session: [0, "s", 1] };
+const COMMAND: ClientUpdate = { value: '["write"]', session: [0, "s", 1] };
 const PIECES = ["", "a", '"', "\\", "\u0001", "é", "😀", "\ud800"];
 const ITEMS = PIECES.map((piece, index) => `_machine/${index % 3 ? "notes" : "logs"}/k${piece}`);
 const TIMERS = ["a", "b"].map((id) => `${TIMER_PREFIX}000000000000001.${id}`);
@@ -111,7 +112,7 @@ class Pair {
     return actual!;
   }
 
-  write(update: Update, writes: Write[], more: Output = {}): "direct" | "transaction" | "refused" {
+  write(update: ClientUpdate, writes: Write[], more: Output = {}): "direct" | "transaction" | "refused" {
     const { directCommits } = this.store;
     if (!this.apply([[update, { writes, ...more }]]).outcomes[0]!.applied) return "refused";
     return this.store.directCommits > directCommits ? "direct" : "transaction";
@@ -132,7 +133,7 @@ function randomCall(random: Random): Call {
   const keys = new Set(Array.from({ length: random.below(5) }, () => random.pick(KEYS)));
   const writes = [...keys].map((key): Write => [key, random.chance(0.3) ? null : `[${text()}]`]);
   const command = { ...COMMAND, ...random.pick([{}, { token: "a" }, { token: "b" }]) };
-  const timer = timerUpdate(random.pick(TIMERS), '["write"]');
+  const timer = dueTimer(random.pick(TIMERS), '["write"]');
   const lease = random.pick(["k", "l"]);
   const steps = random.pick<Step[]>([
     [set(random.pick(ITEMS), "AA==", { flags: "9", binary: random.chance(0.5) })],
@@ -147,7 +148,7 @@ function randomCall(random: Random): Call {
     [command, { writes, result: "1".repeat(random.pick([1, 2000])) }],
     [{ ...command, idempotencyKey: "key" }, { writes, ...random.pick([{ result: "1" }, { refusal: "no" }]) }],
     [timer, random.pick([{ writes }, { refusal: text() }, { refusal: "full", lacksRoom: true }])],
-    [random.pick([migrationUpdate(1), maintenanceUpdate(".idempotency.expire", null)]), { writes }],
+    [random.pick([migrationCall(1), maintenanceCall(".idempotency.expire", null)]), { writes }],
     [{ ...COMMAND, value: null, restores: true, steps }],
   ]);
 }
@@ -174,7 +175,7 @@ function assertReachesLimit(paths: readonly string[]): void {
   assertEquals([...new Set(paths)], ["direct", "transaction", "refused"]);
 }
 
-for (const [kind, update, share] of [["command", COMMAND, 1], ["page", migrationUpdate(1), 0.95]] as const) {
+for (const [kind, update, share] of [["command", COMMAND, 1], ["page", migrationCall(1), 0.95]] as const) {
   Deno.test(`a ${kind} is refused at the same size of the store as in a transaction`, () => {
     const pair = new Pair();
     pair.limits.quota = 4000;

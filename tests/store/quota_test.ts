@@ -3,7 +3,8 @@ import { Random } from "../../src/machine/define/random.ts";
 import type { Cursor } from "../../src/store/rows/changes.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
 import { leaseHash } from "../../src/store/rows/digest.ts";
-import type { Entry, Update } from "../../src/store/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { jsonBytes, MAX_CHANGE_BYTES } from "../../src/store/limits.ts";
 import { causeOfCode } from "../../src/store/refusals.ts";
 import type { Row, Step } from "../../src/store/steps.ts";
@@ -19,8 +20,8 @@ class Replica {
     return this.state.store.contents;
   }
 
-  apply(commands: readonly Omit<Update, "session">[], more: Entry = {}) {
-    const updates = commands.map((command, index): Update => ({ ...command, session: [0, `${index}`, this.at] }));
+  apply(commands: readonly Omit<ClientUpdate, "session">[], more: Entry = {}) {
+    const updates = commands.map((command, index): ClientUpdate => ({ ...command, session: [0, `${index}`, this.at] }));
     return this.state.apply({ updates, ...more }, this.at++);
   }
 

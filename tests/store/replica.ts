@@ -1,13 +1,15 @@
 // The replicated state without a cluster, and random commands for it.
 import type { Random } from "../../src/machine/define/random.ts";
-import type { Entry, Update } from "../../src/store/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import type { ChainState } from "../../src/store/chain_state.ts";
 import { causeOfCode } from "../../src/store/refusals.ts";
 import type { SetStep, Step } from "../../src/store/steps.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/store/limits.ts";
+import { entryOf } from "../support/operations.ts";
 import { emptyState } from "../support/states.ts";
 
-export type Command = Omit<Update, "session">;
+export type Command = Omit<ClientUpdate, "session">;
 
 export class Replica {
   readonly state: ChainState;
@@ -23,14 +25,15 @@ export class Replica {
 
   apply(commands: readonly Command[], more: Entry = {}) {
     const at = this.instanceNumber++;
-    const updates = commands.map((command, index): Update => ({ ...command, session: [0, `${index}`, at] }));
-    return this.state.apply({ updates, ...more }, at);
+    const updates = commands.map((command, index): ClientUpdate => ({ ...command, session: [0, `${index}`, at] }));
+    return this.state.apply({ ...entryOf(...updates), ...more }, at);
   }
 
   /** Returns `ok`, the failure of a step, or the cause. */
   run(...steps: Step[]): string {
-    const { applied, code, result = "" } = this.apply([{ value: null, steps }])[0]!;
-    return applied ? "ok" : /^steps\[\d+\] failed \((\w+)\)/.exec(result)?.[1] ?? causeOfCode(code);
+    const result = this.apply([{ value: null, steps }])[0]!;
+    if (result.kind !== "refused") return result.kind === "applied" ? "ok" : result.kind;
+    return /^steps\[\d+\] failed \((\w+)\)/.exec(result.text)?.[1] ?? causeOfCode(result.code);
   }
 
   expire(id: string): void {

@@ -1,11 +1,11 @@
-import type { Update } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { MAX_SESSION_BYTES, MAX_SESSIONS, utf8Bytes } from "../../src/store/limits.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { copy } from "../paxos/instance/ids.ts";
 import type { ChainState } from "../../src/store/chain_state.ts";
 import { emptyState } from "../support/states.ts";
 
-function update(value: string, sequence: number, openedAt = 0, id = "s"): Update {
+function update(value: string, sequence: number, openedAt = 0, id = "s"): ClientUpdate {
   return { value, session: [openedAt, id, sequence] };
 }
 
@@ -13,7 +13,7 @@ function update(value: string, sequence: number, openedAt = 0, id = "s"): Update
  * Applies an update and returns `applied N`, `rejected N` or `expired`, where N is the instance that first processed
  * it.
  */
-function apply(state: ChainState, instanceNumber: number, update: Update): string {
+function apply(state: ChainState, instanceNumber: number, update: ClientUpdate): string {
   const result = state.apply({ updates: [update] }, instanceNumber)[0]!;
   if (result.expired) return "expired";
   return `${result.applied ? "applied" : "rejected"} ${result.instanceNumber}`;

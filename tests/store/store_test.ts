@@ -1,6 +1,6 @@
 // The store without a cluster.
 import { Random } from "../../src/machine/define/random.ts";
-import { footprintOf } from "../../src/node/replication/footprint.ts";
+import { footprintOf } from "../../src/node/replication/conflicts.ts";
 import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES } from "../../src/store/limits.ts";
 import { POSITIONS, revisionAt, type Step } from "../../src/store/steps.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checkers/store_model.ts";

@@ -1,6 +1,8 @@
 // Drives a single node without a cluster, and formats its effects as text.
 import type { PaxosMessage } from "../../src/paxos/instance/messages.ts";
-import type { Entry, Update } from "../../src/store/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import { entryOf } from "./operations.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { DEFAULT_SETTINGS, type Effect, type NodeOptions } from "../../src/node/ports.ts";
 import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
@@ -28,8 +30,8 @@ export function begin<T extends ReplicatedValue>(nodeClass: new (options: NodeOp
 }
 
 /** An entry that sets this value. */
-export function entry(value: string, more: Partial<Update> = {}): Entry {
-  return { updates: [{ value, session: [0, value, 1], ...more }] };
+export function entry(value: string, more: Partial<ClientUpdate> = {}): Entry {
+  return entryOf({ value, session: [0, value, 1], ...more });
 }
 
 /** Delivers a message and returns the effects, such as `B: promise 1.B @1, accepted nothing`. */

@@ -1,6 +1,7 @@
 // Formats cluster events as one-line strings for traces and golden tests.
 import { formatProposalId, type ProposalId } from "../../src/paxos/instance/proposal_id.ts";
-import { describeEntry, type Entry } from "../../src/store/entry.ts";
+import { describeEntry } from "../../src/store/entry_text.ts";
+import type { Entry } from "../../src/store/entry.ts";
 import type { PeerMessage, Place } from "../../src/protocol/messages.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
 import type { Announcement } from "../../src/node/ports.ts";

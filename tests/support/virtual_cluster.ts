@@ -2,7 +2,8 @@
 // saves pass through the real codecs.
 import { FlowLoop } from "../../src/node/flow/flow_loop.ts";
 import { EffectLoop } from "../../src/node/effect_loop.ts";
-import type { Entry, Update } from "../../src/store/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import type { ClientRequest, ClientResponse, ClientUpdate } from "../../src/protocol/requests.ts";
 import { ChangeLog } from "../../src/node/log/change_log.ts";
 import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { decodeState, encodeState, type NodeState } from "../../src/node/node_state.ts";
@@ -16,7 +17,6 @@ import {
 } from "../../src/node/ports.ts";
 import { randomId } from "../../src/node/membership/storage_id.ts";
 import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
-import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
@@ -286,7 +286,7 @@ export class VirtualCluster {
   // Clients.
 
   /** Proposes in a new session. Responses are appended to the returned array as they arrive. */
-  propose(name: string, value: string | null, more: Partial<Update> = {}, timeoutMs = 5000): Answers {
+  propose(name: string, value: string | null, more: Partial<ClientUpdate> = {}, timeoutMs = 5000): Answers {
     const update = { value, session: [this.node(name).instanceNumber, `s${++this.#count}`, 1], ...more } as const;
     return this.request(name, { operation: "propose", requestId: `r${++this.#count}`, update, timeoutMs });
   }

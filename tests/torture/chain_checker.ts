@@ -1,6 +1,7 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
 import { ChainState } from "../../src/store/chain_state.ts";
-import type { Entry, Update } from "../../src/store/entry.ts";
+import type { Entry } from "../../src/store/entry.ts";
+import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { Members } from "../../src/store/members.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
 import { isCommand } from "../../src/machine/run/call.ts";
@@ -9,7 +10,7 @@ import { BALLAST_PREFIX } from "./ballast.ts";
 import type Journal from "./keyed_journal.ts";
 
 /** Consul's API writes through steps. So does the ballast, whose values are left out because they repeat. */
-function valuesOf({ value, steps = [] }: Update): string[] {
+function valuesOf({ value, steps = [] }: ClientUpdate): string[] {
   if (value !== null) return [value];
   return steps.flatMap((step) => step.op === "set" && !step.key.startsWith(BALLAST_PREFIX) ? [step.value] : []);
 }
@@ -49,7 +50,7 @@ export class ChainChecker {
     for (let known = this.#entries.get(this.next); known !== undefined; known = this.#entries.get(this.next)) {
       const results = this.#state.apply(JSON.parse(known.text) as Entry, this.next);
       // A machine's commands repeat, and have their own check.
-      const writes = results.filter(({ update }) => this.#state.runner.program === null || !isCommand(update));
+      const writes = results.filter(({ update }) => this.#state.program === null || !isCommand(update));
       for (const value of writes.flatMap(({ update, applied, isNew }) => applied && isNew ? valuesOf(update) : [])) {
         const instance = this.#appliedIn.get(value);
         if (instance !== undefined) {

@@ -1,7 +1,7 @@
 // Tells a follower what the changes do not: the time, how far the cluster has got, and its settings.
 import type { PaxosClient } from "../../client/client.ts";
 import { BRIEF_STATUS } from "../../protocol/requests.ts";
-import type { RunningMachine } from "../../store/state_machine.ts";
+import type { RunningMachine } from "../../store/snapshot.ts";
 import { revisionAt } from "../../store/steps.ts";
 import { orThrow, statusOrThrow } from "../store_contents.ts";
 

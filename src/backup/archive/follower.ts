@@ -1,6 +1,6 @@
 // Keeps an archive up to date. It is an ordinary client, which lists the store once and then reads its changes.
 import { headerOf } from "../../machine/program.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { type KeyChange, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { attributesOf, keyValueOf, pickContent } from "../../store/rows/row.ts";
 import { revisionAt, revisionOf } from "../../store/steps.ts";

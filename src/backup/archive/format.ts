@@ -5,7 +5,7 @@
 // the last version of each key up to there. Our names start with an underscore, which those of collections cannot.
 import { Buffer } from "node:buffer";
 import { decodeKey } from "../../machine/define/key_encoding.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { createRow, pickContent, rowHash } from "../../store/rows/row.ts";
 import type { Item } from "../item.ts";
 

@@ -1,6 +1,6 @@
 // Finds the point of an archive for a time or a revision. It never picks a later one than was asked for.
 import { parseClosedHeader } from "../../machine/deploys/layout.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import type { Database } from "./database.ts";
 import { FIND_NAME, nameOf, type Period, type Point } from "./format.ts";

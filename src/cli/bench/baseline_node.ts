@@ -1,6 +1,6 @@
 // The benchmark's baseline: minimal replication with a fixed leader, two followers and one disk write per batch. It has
 // no elections or catch-up. Each level adds one guarantee, using the real node's code.
-import type { Update } from "../../store/entry.ts";
+import type { Put } from "../../store/operations.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../protocol/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
@@ -81,9 +81,14 @@ export class BaselineNode {
   #proposeBatch(): void {
     if (this.#accept !== null || this.#waiting.length === 0) return;
     this.#batch = this.#waiting.splice(0, MAX_UPDATES);
-    const updates: Update[] = this.#batch.map(([{ update }]) => update);
+    const operations = this.#batch.map(([{ update: { session, key = "", value } }]): Put => ({
+      kind: "put",
+      session,
+      key,
+      value,
+    }));
     const instanceNumber = ++this.#instanceNumber;
-    const accept: Accept = { type: "accept", instanceNumber, proposalId: PROPOSAL_ID, value: { updates } };
+    const accept: Accept = { type: "accept", instanceNumber, proposalId: PROPOSAL_ID, value: { operations } };
     this.#sendToPeers(accept, this.followers);
     this.#save(accept);
   }

@@ -7,7 +7,7 @@ import { isEncoded, itemAt } from "../../machine/define/repair.ts";
 import { isRecurrenceKey } from "../../machine/timers/recurrences.ts";
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX } from "../../machine/timers/timer_rows.ts";
 import { keyError } from "../../store/limits.ts";
-import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../machine/machine_keys.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 

@@ -2,7 +2,7 @@
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
 import { tryParse } from "../../common/json.ts";
 import { REPAIR } from "../../machine/run/repair.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";

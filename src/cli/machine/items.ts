@@ -4,7 +4,7 @@ import { decodeKey } from "../../machine/define/key_encoding.ts";
 import { keyText, prefixesFor } from "../../machine/define/key_search.ts";
 import { type MachineContents, rightToCollection } from "../../machine/run/key_counts.ts";
 import { tryParse } from "../../common/json.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

@@ -3,7 +3,7 @@ import type { ActionCounts } from "../../backup/restored_work.ts";
 import { machine } from "../../machine/machine.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
-import { ChainState } from "../../store/chain_state.ts";
+import { MachineState } from "../../machine/run/machine_state.ts";
 import { Members } from "../../store/members.ts";
 import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
 import { type Conversion, type ConversionOptions, convert } from "../../system/storage/legacy/conversion.ts";
@@ -147,7 +147,7 @@ export const emptyMachine: ConversionOptions["emptyMachine"] = (name) => {
 /** Loads the file of `recover --node`. */
 export async function loadNextMachine(path: string): Promise<NextMachine> {
   const { createMachine } = await loadComposition(path, false);
-  const { program } = new ChainState(new Members([]), createMachine?.()).runner;
+  const { program } = new MachineState(new Members([]), createMachine?.());
   if (program?.model !== undefined) return { path, name: program.name, model: program.model };
   throw new ConfigurationError(`${path} exports no state machine: name a file with export default machine({ ... }).`);
 }

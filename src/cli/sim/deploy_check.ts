@@ -18,7 +18,7 @@ import type { Row } from "../../store/steps.ts";
 import { type Diagnosis, unknownTimerAdvice } from "./diagnosis.ts";
 import { boundSampleOf, definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { itemsByCollection, lostCollections, ONLY_IF_NEW, versionExample } from "./old_data.ts";
-import { Replica } from "./replica.ts";
+import { commandCall, Replica } from "./replica.ts";
 import { endsInTime } from "./time_limit.ts";
 
 /** How many commands of the deployed file are tried on each state. */
@@ -128,7 +128,7 @@ function trial(create: () => Replicable, state: string, place: CommandPlace) {
   return (value: string) => {
     replica.restore(state);
     let outcome: ReturnType<Replica["apply"]> = { applied: false };
-    const apply = () => outcome = replica.apply({ value }, place);
+    const apply = () => outcome = replica.apply(commandCall(value), place);
     withStubbedGlobals(0, () => {}, () => endsInTime(limitMs, apply));
     return { ...outcome, error: replica.thrown };
   };
@@ -157,7 +157,7 @@ export function droppedFromCall(old: Replicable, next: Replicable, value: string
   const { commands, version } = Object(old).definition;
   const newest = Object(next).definition;
   return attempt(() =>
-    parseCommands({ value }, Object.keys(commands)).calls.flatMap(([name, argument]) => {
+    parseCommands(value, Object.keys(commands)).calls.flatMap(([name, argument]) => {
       const [newName, converted] = callAfter(new CallConversions(newest).pathOf("commands", name, version), argument);
       const { kept } = fieldsOf(schemaOf(commands[name]), [argument]);
       const { dropped } = fieldsOf(schemaOf(newest.commands[newName]), [converted]);

@@ -8,7 +8,7 @@ import { type IndexFunction, programOf, type Replicable } from "../../machine/pr
 import { describeThrown } from "../../machine/run/machine_errors.ts";
 import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, describeItems, isMigrated } from "../../sim/storms/machine_view.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import type { Row } from "../../store/steps.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { endsInTime } from "./time_limit.ts";

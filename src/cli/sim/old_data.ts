@@ -1,7 +1,7 @@
 // Explains a failure that occurs only after a deploy. Its symptom is often far from its cause: a timer fails on an item
 // that the deployed file wrote a month ago.
 import { fromJson } from "../../common/json.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import type { Row } from "../../store/steps.ts";
 import { CHECK_FAILED, type Diagnosis } from "./diagnosis.ts";
 import type { TestedDefinition } from "./machine_definition.ts";

@@ -1,16 +1,17 @@
 import type { StandaloneMachine } from "../../machine/define/standalone_machine.ts";
 import { standaloneOf } from "../../machine/define/standalone.ts";
-import type { Update } from "../../store/entry.ts";
+import type { SingleCall } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
 import { refusalOf } from "../../machine/run/machine_errors.ts";
-import { type Outcome, refused } from "../../store/refusals.ts";
-import { type CommandPlace, PLACE } from "../../store/state_machine.ts";
+import { type Applied, type CommandPlace, PLACE } from "../../store/state_machine.ts";
 import type { Row } from "../../store/steps.ts";
 import { timeLimitOf } from "../../sim/storms/machine_view.ts";
 import type { Replicable } from "../../machine/program.ts";
 
-/** A command, or a timer that is due. */
-export type Step = Pick<Update, "value" | "timer">;
+/** Returns the call of a command. A replica has no sessions. */
+export function commandCall(text: string): SingleCall {
+  return { kind: "command", session: [0, "", 0], text };
+}
 
 /** A machine outside a cluster, whose state is saved and restored as a whole. */
 export class Replica {
@@ -34,14 +35,15 @@ export class Replica {
   }
 
   /** Turns an error into a refusal, as a node does. */
-  apply(step: Step, place: CommandPlace): Outcome {
+  apply(call: SingleCall, place: CommandPlace): Applied & { readonly code?: string; readonly data?: string } {
     this.thrown = undefined;
     this.#machine[PLACE] = place;
     try {
-      return this.#machine.apply(step, place.instanceNumber);
+      return this.#machine.run(call, place.instanceNumber);
     } catch (error) {
       this.thrown = error;
-      return refused(refusalOf(error));
+      const { text, ...details } = refusalOf(error);
+      return { applied: false, result: text, ...details };
     }
   }
 
@@ -52,16 +54,16 @@ export class Replica {
 
   /** Runs the pending migrations from this place on, and returns the next instance. Throws if one fails. */
   runMaintenance({ instanceNumber, now }: CommandPlace): number {
-    for (let update = this.nextTimer(-Infinity); update !== undefined; update = this.nextTimer(-Infinity)) {
+    for (let call = this.nextTimer(-Infinity); call !== undefined; call = this.nextTimer(-Infinity)) {
       this.#machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
-      const { applied, result } = this.#machine.apply(update, instanceNumber++);
+      const { applied, result } = this.#machine.run(call, instanceNumber++);
       if (!applied) throw new Error(result);
     }
     return instanceNumber;
   }
 
-  /** Returns the next update that a node would propose by itself at this time. */
-  nextTimer(now: number): Update | undefined {
+  /** Returns the next call that a node would propose by itself at this time. */
+  nextTimer(now: number): SingleCall | undefined {
     return this.#machine.dueTimers(now)[0];
   }
 }

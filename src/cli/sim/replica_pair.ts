@@ -12,7 +12,8 @@ import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import type { DeployCheck } from "./deploy_check.ts";
 import { accidentalRefusal, CHECK_FAILED, type Diagnosis, libraryRefusal, timerRule } from "./diagnosis.ts";
 import { FailedWrites, indexFunctionCheck, OLD_ITEM_RULE } from "./index_functions.ts";
-import { Replica, type Step } from "./replica.ts";
+import type { SingleCall } from "../../store/operations.ts";
+import { commandCall, Replica } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
 import { Call } from "../../machine/run/call.ts";
@@ -92,13 +93,13 @@ export class ReplicaPair {
   #run(command: string, tallies: Map<string, Tally>): Diagnosis | null {
     if (command === UPGRADE && this.isOld) return this.#deploy();
     if (WORKERS.includes(command)) return this.#work(command, tallies);
-    if (!PAUSES.has(command)) return this.#step({ value: command }, tallies);
+    if (!PAUSES.has(command)) return this.#step(commandCall(command), tallies);
     this.#now += PAUSES.get(command)!;
     return this.#runTimers(tallies);
   }
 
   #work(worker: string, tallies: Map<string, Tally>): Diagnosis | null {
-    return runWorker(worker, this.#create, (value) => this.#step({ value }, tallies) ?? this.#lastOutcome) ??
+    return runWorker(worker, this.#create, (value) => this.#step(commandCall(value), tallies) ?? this.#lastOutcome) ??
       this.#runTimers(tallies);
   }
 
@@ -107,7 +108,7 @@ export class ReplicaPair {
       const timer = this.#first.nextTimer(this.#now);
       if (timer === undefined) return null;
       const failure = this.#step(timer, tallies);
-      if (failure !== null) return { ...failure, what: `the timer ${formatCommand(timer.value!)}: ${failure.what}` };
+      if (failure !== null) return { ...failure, what: `the timer ${formatCommand(timer.text)}: ${failure.what}` };
     }
   }
 
@@ -125,8 +126,8 @@ export class ReplicaPair {
   }
 
   /** Nobody gets the result of a timer. */
-  #checkResult({ timer }: Step, subject: string, value: unknown): void {
-    if (timer === undefined && !this.isOld) this.altered?.check(subject, value, !this.#definition.hasSample);
+  #checkResult({ kind }: SingleCall, subject: string, value: unknown): void {
+    if (kind === "command" && !this.isOld) this.altered?.check(subject, value, !this.#definition.hasSample);
   }
 
   /** Migrates the data once, as a proposer does, and restarts both replicas with the new build. */
@@ -161,8 +162,8 @@ export class ReplicaPair {
     return replica;
   }
 
-  #step(call: Step, tallies: Map<string, Tally>): Diagnosis | null {
-    const command = call.value!;
+  #step(call: SingleCall, tallies: Map<string, Tally>): Diagnosis | null {
+    const command = call.text;
     const before = this.#state;
     const restarted = this.#second = this.#restarted(before);
     const limitMs = restarted.timeLimitMs;
@@ -199,7 +200,7 @@ export class ReplicaPair {
     if (this.isOld) return null;
     const name = nameOf(new Call("command", command));
     this.#checkResult(call, `a Refusal of ${name}`, markOf(restarted.thrown).original);
-    if (call.timer !== undefined && other.refusal !== null) {
+    if (call.kind !== "command" && other.refusal !== null) {
       return ofWrite ?? { what: other.response, why: timerRule(other.state !== before) };
     }
     // The command may have caught the error of `set`, and thrown another.
@@ -214,7 +215,7 @@ export class ReplicaPair {
   }
 
   /** Returns `null` if the call has exceeded its time limit. */
-  #apply(replica: Replica, call: Step): (Outcome & { readonly state: string }) | null {
+  #apply(replica: Replica, call: SingleCall): (Outcome & { readonly state: string }) | null {
     const onResult = (name: string, result: unknown) => this.#checkResult(call, `the result of ${name}`, result);
     const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now, onResult };
     this.writes.unfinished = null;

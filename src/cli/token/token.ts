@@ -2,7 +2,7 @@ import { ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import type { Token } from "../../system/security/token.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
 import type { Draft } from "../../common/draft.ts";
 import { type Given, integerInRange, parseQuota, refuseGarbled } from "../shared/arguments.ts";

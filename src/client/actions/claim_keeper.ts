@@ -253,7 +253,8 @@ export class ClaimKeeper {
     if (batch.length > 1 && (isStoreFull || isRefused)) return batch.forEach((claim) => claim.isSentAlone = true);
     claim.wasRefused ||= isStoreFull || isRefused;
     this.wakeup.notify();
-    // A failure can do without its text. A result keeps its claim until the store has space, or the token has the right.
+    // A failure can do without its text. A result keeps its claim until the store has space, or the token has the
+    // right.
     if (isStoreFull && claim.end!.error) claim.end = { ...claim.end, error: "" };
     else await this.wakeup.until(() => this.#isClosed, RETRY_MS);
   }

@@ -1,5 +1,5 @@
 import { batchCommand } from "../../machine/run/call.ts";
-import type { BatchCommand, BatchResult } from "../../store/entry.ts";
+import type { BatchCommand, BatchResult } from "../../store/operations.ts";
 import { type CallOptions, COMPLETES } from "../api/options.ts";
 import { COMMAND_FIELDS, proposeUpdate, proposeValue } from "../calls/writes.ts";
 import { fromJson } from "../../common/json.ts";

@@ -1,5 +1,5 @@
 // The sessions of a client. Each can have one outstanding update.
-import type { SessionTag } from "../../store/entry.ts";
+import type { SessionTag } from "../../store/operations.ts";
 import { platform } from "../../system/platform/platform.ts";
 
 /** Maximum number of in-flight updates per client. Each needs a session, and every save writes all sessions. */

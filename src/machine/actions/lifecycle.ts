@@ -26,7 +26,7 @@ import { CLAIM_MS } from "./worker_protocol.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { Keys, Program } from "../program.ts";
 import { actionOfResult, KEPT_PREFIX, resultKey, withVersion } from "../timers/timer_rows.ts";
-import { TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { TIMER_PREFIX } from "../machine_keys.ts";
 import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
 import { isUntried, MAX_SHARED, sharedKey, writeShared } from "./shared_claims.ts";
 import type { RetryPolicy } from "./declaration.ts";

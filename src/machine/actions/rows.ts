@@ -3,7 +3,7 @@
 // look for due timers.
 import { tryParse } from "../../common/json.ts";
 import type { Keys } from "../program.ts";
-import { MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { actionOfResult, ALL_TIMERS, paddedTime } from "../timers/timer_rows.ts";
 
 export const ACTION_PREFIX = `${ALL_TIMERS}_actions/`;

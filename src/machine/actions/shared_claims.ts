@@ -2,7 +2,7 @@
 // `pending`, so an attempt that succeeds before its first renewal only deletes them. Any other transition takes the
 // action off the list, and stores its state in its own rows, which needs no room. A deleted action may stay listed.
 import { endOfPrefix } from "../../common/key_order.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import type { Keys } from "../program.ts";
 import { type Action, ACTION_PREFIX, queueKeyOf, readAction } from "./rows.ts";
 

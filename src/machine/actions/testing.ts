@@ -4,7 +4,7 @@ import type { KeyedInstance, Schema } from "../define/collection_types.ts";
 import type { ActionArgument, ClaimedAction } from "./definition.ts";
 import { PLACE } from "../../store/state_machine.ts";
 import { standaloneOf } from "../define/standalone.ts";
-import { resultKey, timerUpdate } from "../timers/timer_rows.ts";
+import { dueTimer, resultKey } from "../timers/timer_rows.ts";
 
 /**
  * Takes the due actions of a machine without a cluster, as a worker would. One that the test does not end is due again
@@ -47,7 +47,7 @@ export function claimActions<
       const { lost } = call<{ lost: string[] }>(".actions.finish", { name, results: [{ claim, ...how }] });
       const key = resultKey(standalone[PLACE].now, id);
       const result = machine.read(key);
-      if (result !== null) standalone.applyOrThrow(timerUpdate(key, result));
+      if (result !== null) standalone.runOrThrow(dueTimer(key, result));
       return lost.length === 0;
     }
     return {

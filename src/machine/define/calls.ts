@@ -1,9 +1,9 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
-import type { Command, CommandPlace } from "../../store/state_machine.ts";
+import type { CommandPlace } from "../../store/state_machine.ts";
 import { tryParse } from "../../common/json.ts";
 import { type AnswerTaker, withoutArgument } from "../run/call.ts";
-import { invalidArgument, machineFailure, RefusalError } from "../../store/refusals.ts";
-import type { Update } from "../../store/entry.ts";
+import { invalidArgument, machineFailure, RefusalError, usageHint } from "../../store/refusals.ts";
+import type { SingleCall } from "../../store/operations.ts";
 import { MAX_KEYED_RESULT_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./collection_types.ts";
@@ -20,15 +20,9 @@ const MAX_DEPTH = 64;
 
 /** Returns the commands that a value contains. Throws if one of them does not exist. */
 export function parseCommands(
-  { value, key, expect, expectInstance }: Command,
+  value: string,
   names: readonly string[],
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
-  if (value === null) throw invalidArgument(`this machine deletes nothing: ${usageHint("command", names)}`);
-  if (key || expect !== undefined || expectInstance !== undefined) {
-    throw invalidArgument(
-      "commands of this machine have neither a key nor a condition: check the condition in the command",
-    );
-  }
   const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
   const calls = (isList ? json : [json]) as Call[];
@@ -62,12 +56,6 @@ function checkArgument(part: unknown, depth: number): void {
   for (const inner of Object.values(part)) checkArgument(inner, depth + 1);
 }
 
-function usageHint(kind: string, names: readonly string[]): string {
-  return names.length === 0
-    ? `it has no ${kind}`
-    : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
-}
-
 type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment) => unknown>>;
 
 /** Calls the commands and queries of a definition. Results are JSON. */
@@ -83,8 +71,8 @@ export class Handlers {
   }
 
   /** Runs the command, or the list of commands, that the value contains. */
-  command(state: unknown, command: Command, place: CommandPlace, timers: Timers): string | undefined {
-    const { calls, isList } = parseCommands(command, this.names.commands);
+  command(state: unknown, command: SingleCall, place: CommandPlace, timers: Timers): string | undefined {
+    const { calls, isList } = parseCommands(command.text, this.names.commands);
     if (this.#commands[calls[0]![0]]!.length <= 1) refuseMisplacedKey(calls[0]!, command);
     const context = Object.assign(momentAt(place), { timers });
     const results: unknown[] = [];
@@ -104,8 +92,8 @@ export class Handlers {
 }
 
 /** `do("bump", { idempotencyKey })` sends its options as the argument, so a repeat would run again. */
-function refuseMisplacedKey([name, argument]: Call, { idempotencyKey, timer }: Partial<Update>): void {
-  if (idempotencyKey !== undefined || timer !== undefined) return;
+function refuseMisplacedKey([name, argument]: Call, call: SingleCall): void {
+  if (call.kind !== "command" || call.idempotencyKey !== undefined) return;
   const others = Object.keys(argument ?? {}).filter((key) => key !== "node" && key !== "timeoutMs");
   if (others.length !== 1 || others[0] !== "idempotencyKey") return;
   throw invalidArgument(

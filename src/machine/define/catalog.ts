@@ -2,7 +2,7 @@ import { checkItem, StoredCollection, type WriteCheck } from "./collection.ts";
 import { entryOf, refuseDuplicate, splitUnique } from "../indexes/index_entry.ts";
 import { indexView, openIndex } from "../indexes/index_view.ts";
 import { isClosedBy, type Layout, parseLayout, stepsAhead, versionIn } from "../deploys/layout.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine_keys.ts";
 import { CONVERSION_FAILED, type DeployRecord, type IndexFunction, type Keys } from "../program.ts";
 import { dataModelOf, type DeclaredModel } from "../migrations/data_model.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";

@@ -70,12 +70,12 @@ export function createProgram(catalog: Catalog): Program {
     hasCommand: (name) => calls.isCurrent("commands", name) || calls.isRenamed(name),
     command(keys, command, place) {
       const collections = catalog.open(keys);
-      if (command.timer !== undefined) {
+      if (command.kind === "timer") {
         // The nodes schedule a recurring command themselves, so it counts as a call of the file's own version.
-        const deploy = isRecurrenceKey(command.timer) ? {} : catalog.deployIn(keys);
-        const call = new TimerCall(calls, deploy, tryParse(command.value!)).in(calls.version, model.steps);
+        const deploy = isRecurrenceKey(command.key) ? {} : catalog.deployIn(keys);
+        const call = new TimerCall(calls, deploy, tryParse(command.text)).in(calls.version, model.steps);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
-        command = { ...command, value: JSON.stringify(call) };
+        command = { ...command, text: JSON.stringify(call) };
       }
       return handlers.command(collections, command, place, timersOf(keys, catalog, names.commands, place));
     },

@@ -1,5 +1,5 @@
 import type { ItemCache, Keys } from "../program.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { fromJson } from "../../common/json.ts";
 import { heapBytes } from "../../store/sizes.ts";
 import type { Key } from "./collection_types.ts";

@@ -1,6 +1,6 @@
 import { fromJson } from "../../common/json.ts";
 import { blockerOf, isClosedBy, versionIn } from "../deploys/layout.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import type { Keys } from "../program.ts";
 import { describeThrown } from "../run/machine_errors.ts";
 import { invalidArgument, quote } from "../../store/refusals.ts";

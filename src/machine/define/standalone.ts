@@ -91,8 +91,8 @@ export function setTime(instance: Replicable, now: number): void {
   const failures = machine.dueTimers(now).flatMap((timer) => {
     const { instanceNumber } = machine[PLACE];
     machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
-    const { applied, result } = machine.apply(timer, instanceNumber);
-    return applied || result === undefined ? [] : [`the timer ${timer.value} has failed: ${result}`];
+    const { applied, result } = machine.run(timer, instanceNumber);
+    return applied || result === undefined ? [] : [`the timer ${timer.text} has failed: ${result}`];
   });
   if (failures.length > 0) throw new Error(failures[0]);
 }

@@ -1,25 +1,30 @@
-import type { Output, Update } from "../../store/entry.ts";
-import { runCommand } from "../run/commands/outputs.ts";
-import { refusedOutput } from "../../store/refusals.ts";
+import { applyOperation } from "../../store/apply.ts";
+import type { Operation, Output, SessionTag, SingleCall } from "../../store/operations.ts";
+import { failed, runCommand, withinLimit } from "../run/commands/outputs.ts";
 import { createProgram } from "./create_program.ts";
-import { CommandWriter } from "../run/commands/command_writer.ts";
-import { headerOf, PROGRAM, type Program, type Replicable } from "../program.ts";
-import { Call, isCommand, isQuery } from "../run/call.ts";
-import { hasEnded, timersIn } from "../timers/timer_rows.ts";
+import { Commits, refusalOfWrite } from "../run/commands/commits.ts";
+import { MachineData } from "../run/machine_data.ts";
+import { PROGRAM, type Program, type Replicable } from "../program.ts";
+import { Call, isQuery } from "../run/call.ts";
+import { timersIn } from "../timers/timer_rows.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_UPDATE_BYTES, queryTooLong } from "../../store/limits.ts";
 import { describeThrown, refusalOf } from "../run/machine_errors.ts";
 import { type Applied, type Command, type CommandPlace, PLACE } from "../../store/state_machine.ts";
+import { RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { revisionAt, type Row } from "../../store/steps.ts";
 import { Store } from "../../store/store.ts";
 import { Catalog } from "./catalog.ts";
 import type { Schema } from "./collection_types.ts";
 import type { KeyedDefinition } from "./option_types.ts";
 import { dueWork, unavailable } from "../deploys/data_version.ts";
-import { isMaintenance, maintenanceUpdate, migrationUpdate } from "../run/maintenance_updates.ts";
-import { recurrenceUpdate } from "../timers/recurrences.ts";
+import { maintenanceCall, migrationCall } from "../run/maintenance_updates.ts";
+import { recurrenceCall } from "../timers/recurrences.ts";
 import { describeIndexFailure } from "../indexes/derived_index.ts";
 import { fromJson } from "../../common/json.ts";
 import { misfitsIn } from "../indexes/derived_indexes.ts";
+
+/** No update is retried here. */
+const NO_SESSION: SessionTag = [0, "", 0];
 
 /**
  * Runs a machine on a store of its own, as in a unit test. A node takes only the program, and uses the replicated
@@ -33,7 +38,7 @@ export class StandaloneMachine implements Replicable {
   /** Set by `enforceLimits`. */
   hasNodeLimits = false;
   readonly #store = new Store();
-  readonly #writer: CommandWriter;
+  readonly #data: MachineData;
 
   constructor(readonly definition: KeyedDefinition<Schema, object, object>) {
     if (this.apply !== StandaloneMachine.prototype.apply || this.read !== StandaloneMachine.prototype.read) {
@@ -41,14 +46,14 @@ export class StandaloneMachine implements Replicable {
     }
     this.catalog = new Catalog(definition);
     this[PROGRAM] = createProgram(this.catalog);
-    this.#writer = new CommandWriter(this.#store, this.limits, this[PROGRAM], headerOf(definition));
-    this.apply(migrationUpdate(definition.version), 0);
+    this.#data = new MachineData(this.#store, this[PROGRAM], () => definition.version);
+    this.run(migrationCall(definition.version), 0);
   }
 
   do(...call: unknown[]): unknown {
     const value = JSON.stringify(call);
     if (this.hasNodeLimits) checkCommand(value);
-    return fromJson(this.applyOrThrow({ value }) ?? "null");
+    return fromJson(this.runOrThrow({ kind: "command", session: NO_SESSION, text: value }) ?? "null");
   }
 
   ask(...call: unknown[]): unknown {
@@ -59,90 +64,110 @@ export class StandaloneMachine implements Replicable {
     return fromJson(answer ?? "null");
   }
 
-  /** Applies an update in an instance of its own, and returns its result. */
-  applyOrThrow(command: Command): string | undefined {
+  /** Runs a call in an instance of its own, and returns its result. */
+  runOrThrow(call: SingleCall): string | undefined {
     const { instanceNumber } = this[PLACE];
     this[PLACE] = { ...this[PLACE], instanceNumber: instanceNumber + 1 };
-    const { applied, result } = this.apply(command, instanceNumber);
+    const { applied, result } = this.run(call, instanceNumber);
     if (!applied) throw new Error(result);
     return result;
   }
 
   /** Runs what nodes propose by themselves: the pages of migrations, and the start of recurrences. */
   runMaintenance(): void {
-    for (let [update] = this.dueTimers(-Infinity); update !== undefined; [update] = this.dueTimers(-Infinity)) {
-      this.applyOrThrow(update);
+    for (let [call] = this.dueTimers(-Infinity); call !== undefined; [call] = this.dueTimers(-Infinity)) {
+      this.runOrThrow(call);
     }
   }
 
   /**
-   * Returns the updates that a node would propose by itself at `now`. Maintenance is due whatever the time, and comes
+   * Returns the calls that a node would propose by itself at `now`. Maintenance is due whatever the time, and comes
    * first. That of a deploy, such as a migration's page, is returned alone.
    */
-  dueTimers(now: number): Update[] {
+  dueTimers(now: number): SingleCall[] {
     const { model, buildId, readAtNode, recurring } = this[PROGRAM];
-    const data = this.#writer.keyed.dataVersion();
-    if (data.blocker?.kind === "other") return [maintenanceUpdate(".migrate.handOver", buildId ?? null)];
-    if (dueWork(data) !== null) return [migrationUpdate(model.version)];
+    const data = this.#data.version();
+    if (data.blocker?.kind === "other") return [maintenanceCall(".migrate.handOver", buildId ?? null)];
+    if (dueWork(data) !== null) return [migrationCall(model.version)];
     if (data.blocker !== null) throw new Error(unavailable(data.blocker).text);
-    this.#writer.keyed.indexes.finish();
-    for (const { definition, failure } of this.#writer.keyed.indexes.all) {
+    this.#data.indexes.finish();
+    for (const { definition, failure } of this.#data.indexes.all) {
       if (failure !== null) throw new Error(describeIndexFailure(definition.name, failure));
     }
-    const maintenance = readAtNode ? null : recurrenceUpdate(this.#store.rows, recurring);
-    const due: Update[] = maintenance === null ? [] : [maintenance];
-    for (const [at, update] of timersIn(this.#store.rows)) {
+    const maintenance = readAtNode ? null : recurrenceCall(this.#store.rows, recurring);
+    const due: SingleCall[] = maintenance === null ? [] : [maintenance];
+    for (const [at, timer] of timersIn(this.#store.rows)) {
       if (at > now) break;
-      due.push(update);
+      due.push(timer);
     }
     return due;
   }
 
-  apply(command: Command, instanceNumber: number): Applied {
-    if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
-    const update: Update = { ...command, session: [0, "", 0] };
-    if (!isMaintenance(update)) this.#writer.keyed.indexes.finish();
-    if (hasEnded(this.#store.rows, update)) return { applied: false };
-    const output = isCommand(update) ? this.#run(update) : undefined;
-    this.#store.beginEntry();
-    const revision = revisionAt(instanceNumber, this[PLACE].position);
-    const { code: _, ...outcome } = this.#writer.apply(update, this[PLACE], revision, output);
-    return outcome;
+  apply({ key = "", value, ...conditions }: Command, instanceNumber: number): Applied {
+    const isCall = key === "" && value !== null && conditions.expect === undefined &&
+      conditions.expectInstance === undefined;
+    if (isCall) return this.run({ kind: "command", session: NO_SESSION, text: value }, instanceNumber);
+    this.#refuseAtNode();
+    const put = { kind: "put", session: NO_SESSION, key, value, ...conditions } as const;
+    const refusal = refusalOfWrite(put, this.#data);
+    if (refusal !== null && key === "") throw new RefusalError(refusal);
+    return refusal === null ? this.#commit(put, instanceNumber) : { applied: false, result: refusal.text };
   }
 
-  #run(update: Update): Output {
-    const { keyed } = this.#writer;
+  /** Runs a call, and commits its output. A command's error is thrown to the caller. */
+  run(call: SingleCall, instanceNumber: number): Applied {
+    this.#refuseAtNode();
+    if (call.kind !== "maintenance") this.#data.indexes.finish();
+    if (call.kind === "timer" && this.#store.rows.get(call.key) === undefined) return { applied: false };
+    const commits = new Commits(this.#data, this.limits.quota, this[PLACE].now);
+    return this.#commit(commits.add(call, this.#outputOf(call)), instanceNumber);
+  }
+
+  #refuseAtNode(): void {
+    if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
+  }
+
+  #outputOf(call: SingleCall): Output {
+    const place = this[PLACE];
     try {
-      // Maintenance skips the check, because it is what brings the data to the file's version.
-      if (!isMaintenance(update)) keyed.checkVersion();
-      return runCommand(this[PROGRAM], keyed.open(true), update, this[PLACE]);
+      if (this.#data.version().isRestoring) return failed(REFUSALS.restoring());
+      // Maintenance skips the check, because it is what brings the data to the build's version.
+      if (call.kind !== "maintenance") this.#data.checkVersion();
+      return withinLimit(runCommand(this[PROGRAM], this.#data.open(true), call, place), call, place);
     } catch (error) {
-      // A command's error is thrown to the caller. A timer's becomes a refusal, so that the writer still ends the
-      // timer.
-      if (update.timer === undefined) throw error;
-      return refusedOutput({ ...refusalOf(error), text: describeThrown(error) });
+      if (call.kind === "command") throw error;
+      return failed({ ...refusalOf(error), text: describeThrown(error) });
     }
+  }
+
+  #commit(operation: Operation, instanceNumber: number): Applied {
+    this.#store.beginEntry();
+    const revision = revisionAt(instanceNumber, this[PLACE].position);
+    const { outcome } = applyOperation(this.#store, operation, revision, this.limits.quota);
+    if (outcome.kind === "refused") {
+      return { applied: false, result: outcome.text, ...(outcome.data && { data: outcome.data }) };
+    }
+    return outcome.result === undefined ? { applied: true } : { applied: true, result: outcome.result };
   }
 
   read(key: string): string | null {
     if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
-    this.#writer.keyed.indexes.finish();
-    if (isQuery(key)) return this.#writer.keyed.query(new Call("query", key), this[PLACE]);
-    return this.#writer.row(key)?.[1] ?? null;
+    this.#data.indexes.finish();
+    if (isQuery(key)) return this.#data.query(new Call("query", key), this[PLACE]);
+    return this.#store.rows.get(key)?.[1] ?? null;
   }
 
   /** Returns the collections as a query gets them, but without a limit on what it reads. */
   openCollections(): Record<string, object> {
-    const { keyed } = this.#writer;
-    const { blocker } = keyed.dataVersion();
+    const { blocker } = this.#data.version();
     if (blocker !== null) throw new Error(unavailable(blocker).text);
-    keyed.indexes.finish();
-    return this.catalog.open(keyed.open(false, Infinity));
+    this.#data.indexes.finish();
+    return this.catalog.open(this.#data.open(false, Infinity));
   }
 
   /** Throws if a stored item does not fit a schema or a unique index. */
   checkItems(): void {
-    const { indexes } = this.#writer.keyed;
+    const { indexes } = this.#data;
     indexes.finish(indexes.tasks);
     const [misfit] = misfitsIn(indexes);
     if (misfit !== undefined) throw new Error(`${misfit.summary} (${misfit.example}): ${misfit.next}`);

@@ -2,11 +2,11 @@
 // and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own file, and
 // if it cannot run a command, puts the refusal in its entry.
 import type { Hello } from "../../protocol/messages.ts";
-import type { Update } from "../../store/entry.ts";
+import { type Invocation, isInvocation, type Update } from "../../store/operations.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { isMigration } from "../run/maintenance_updates.ts";
 import { unavailable } from "./data_version.ts";
-import { Call, callOf, isCommand } from "../run/call.ts";
+import { Call, callOf } from "../run/call.ts";
 import type { Blocker } from "./layout.ts";
 import type { Program } from "../program.ts";
 import { type Refusal, REFUSALS } from "../../store/refusals.ts";
@@ -56,7 +56,7 @@ export class CallRouting implements Routing {
     private readonly background: BackgroundWork,
   ) {
     this.unbound = new UnboundCalls(node);
-    this.#file = describeFile(node.state.runner.program);
+    this.#file = describeFile(node.state.program);
   }
 
   tell(known: Hello | null): Pick<Hello, "file"> {
@@ -86,14 +86,14 @@ export class CallRouting implements Routing {
     const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
     return hello.file?.shape !== this.#file.shape || hasMistake || hello.build?.wantsLease === true ||
       this.#compareIndexes(peer) !== 0 ||
-      (hello.build?.id !== this.node.state.runner.program.buildId && this.rollout.builds.hasStepsAhead);
+      (hello.build?.id !== this.node.state.program.buildId && this.rollout.builds.hasStepsAhead);
   }
 
   /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */
   hasOtherSource(peer: string): boolean {
-    const { options, state: { runner } } = this.node;
+    const { options, state: { program } } = this.node;
     const { build, file, runtime = DENO } = this.node.membership.heartbeats.of(peer) ?? {};
-    return build?.version === runner.program.model.version && runtime === (options.runtime ?? DENO) &&
+    return build?.version === program.model.version && runtime === (options.runtime ?? DENO) &&
       (file?.source !== this.#file.source || file.indexSource !== this.#file.indexSource);
   }
 
@@ -124,7 +124,7 @@ export class CallRouting implements Routing {
     return this.rollout.builds.fitsData(hello) && this.#has(this.#callsOf(hello), call);
   }
 
-  #runsHere(update: Update): boolean {
+  #runsHere(update: Invocation): boolean {
     // A migration that closes the machine does so on every node, so a peer could not run the call either.
     return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
       this.#has(this.#file.calls, callOf(update));
@@ -136,15 +136,16 @@ export class CallRouting implements Routing {
     return waiting.some((update) => update !== undefined && this.#mustKeepFrom(peer, update));
   }
 
-  #mustKeepFrom(peer: string, update: Update): boolean {
+  #mustKeepFrom(peer: string, update: Update | Invocation): boolean {
+    if (!isInvocation(update)) return false;
     if (isMigration(update)) return this.rollout.unreadyPeers.includes(peer);
-    if (!isCommand(update) || !this.#runsHere(update)) return false;
+    if (!this.#runsHere(update)) return false;
     return this.#compareIndexes(peer) < 0 || !this.#canRun(peer, callOf(update));
   }
 
   /** A master redirects a command only to a peer to which it will hand over its lease. */
   peerForCommand(update: Update, self: { readonly isMaster: boolean }): string | null {
-    if (!this.isMixed || !isCommand(update)) return null;
+    if (!this.isMixed || !isInvocation(update)) return null;
     const isEligible = (peer: string): boolean => !self.isMaster || this.compareAsMaster(peer) > 0;
     return this.#pick(callOf(update), this.#runsHere(update), isEligible);
   }
@@ -242,7 +243,7 @@ export class CallRouting implements Routing {
    */
   codeForClient(code: string, kind: CallType, call: string): string {
     if (code !== "unknown_name") return code;
-    const known = this.node.state.runner.program.names[kind];
+    const known = this.node.state.program.names[kind];
     const { names } = new Call(kind === "queries" ? "query" : "command", call);
     return names.every((name) => known.includes(name)) ? "awaits_upgrade" : code;
   }
@@ -256,7 +257,7 @@ export class CallRouting implements Routing {
   }
 
   /** Returns why this node must not run a command or timer now. */
-  refusalOf(update: Update): Refusal | null {
+  refusalOf(update: Invocation): Refusal | null {
     const blocker = this.rollout.blockerFor(update);
     if (blocker === null) return this.unbound.screen(callOf(update)) ?? this.#refusalOfName(callOf(update));
     // A repair must not be refused as `unavailable`. Its client would repeat it, and after the migration it would store

@@ -1,4 +1,7 @@
 import { type Refusal, REFUSALS } from "../../store/refusals.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine_keys.ts";
+import type { Contents } from "../../store/rows/contents.ts";
+import type { Row } from "../../store/steps.ts";
 import type { Store } from "../../store/store.ts";
 import { type Blocker, blockerOf, type Layout, parseClosedHeader, parseLayout, versionIn } from "./layout.ts";
 import type { Program } from "../program.ts";
@@ -12,6 +15,8 @@ export interface DataVersion {
   /** The data's version, which is the same on every replica. During a restore, it is the version from before. */
   readonly version: number;
   readonly layout: Layout;
+  /** The text from which that was parsed. */
+  readonly layoutRow: string | undefined;
   /** Whether the machine has never written anything. It then takes any version without a migration. */
   readonly isEmpty: boolean;
   readonly isRestoring: boolean;
@@ -34,22 +39,43 @@ export function unavailable({ text, next }: Blocker): Refusal {
   return REFUSALS.unavailable(`${text}: ${next}`);
 }
 
-/** Returns a cached reader. `ownHeader` has the version of data without a header. */
-export function dataVersionReader(store: Store, ownHeader: string, program: Program): () => DataVersion {
-  let known: { header: string | undefined; row: string | undefined; data: DataVersion } | undefined;
+/** Returns a cached reader. `firstVersion` returns the version of data without a header. */
+export function dataVersionReader(store: Store, firstVersion: () => number, program: Program): () => DataVersion {
+  let known: { header: string | undefined; first: number; data: DataVersion } | undefined;
+  /** The contents for which `known` is up to date. Every call asks several times, which must cost no lookup. */
+  let current: Contents | null = null;
+  const noteChange = ([key]: Row): void => {
+    if (key === MACHINE_PREFIX || key === LAYOUT_KEY) current = null;
+  };
   return () => {
-    const { header, layout: row } = store.contents.machine;
-    if (known !== undefined && known.header === header && known.row === row) return known.data;
-    const isEmpty = header === undefined;
-    const version = versionIn(header) ?? (parseClosedHeader(header)?.version || versionIn(ownHeader)!);
-    const isRestoring = !isEmpty && versionIn(header) === null;
-    const layout = parseLayout(row);
-    const found = isRestoring ? null : blockerOf(program.model, version, layout);
-    const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
-    const blocker = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
-    known = { header, row, data: { version, layout, isEmpty, isRestoring, blocker } };
+    const { contents, rows } = store;
+    if (contents === current) return known!.data;
+    contents.rowListeners.add(noteChange);
+    const header = rows.get(MACHINE_PREFIX)?.[1];
+    const layoutRow = rows.get(LAYOUT_KEY)?.[1];
+    const first = firstVersion();
+    if (known === undefined || known.header !== header || known.first !== first || known.data.layoutRow !== layoutRow) {
+      known = { header, first, data: readVersion(header, layoutRow, first, program) };
+    }
+    current = contents;
     return known.data;
   };
+}
+
+function readVersion(
+  header: string | undefined,
+  layoutRow: string | undefined,
+  first: number,
+  program: Program,
+): DataVersion {
+  const isEmpty = header === undefined;
+  const version = versionIn(header) ?? (parseClosedHeader(header)?.version || first);
+  const isRestoring = !isEmpty && versionIn(header) === null;
+  const layout = parseLayout(layoutRow);
+  const found = isRestoring ? null : blockerOf(program.model, version, layout);
+  const isOther = !isRestoring && (found?.kind ?? "closed") === "closed" && !mayConvert(layout, program.buildId);
+  const blocker = isOther ? OTHER_BUILD : found !== null && isEmpty ? STARTING : found;
+  return { version, layout, layoutRow, isEmpty, isRestoring, blocker };
 }
 
 /** Returns what a build has to do next. A switch also needs the consent of a majority. */

@@ -9,7 +9,7 @@ import { listOf, shortName } from "../run/call_names.ts";
 type Finding = FindingReport<FindingCode>;
 
 export function editFindings({ name, state }: MachineNode): Finding[] {
-  const { model } = state.runner.program;
+  const { model } = state.program;
   const { layout, isRestoring } = state.dataVersion;
   const edited = isRestoring ? [] : editedVersions(model, layout);
   if (edited.length === 0) return [];
@@ -22,7 +22,7 @@ export function editFindings({ name, state }: MachineNode): Finding[] {
 
 /** Reports that a majority has this node's version, but no single build of it has a majority. */
 export function buildFindings(node: MachineNode, rollout: Rollout): Finding[] {
-  const { members, runner: { program: { model } } } = node.state;
+  const { members, program: { model } } = node.state;
   if (!rollout.builds.hasStepsAhead) return [];
   const { ids, majorityIds, arePerHost } = new BuildsOfVersion(node, model.version);
   if (majorityIds.length > 0 || !members.hasQuorum((name) => ids.has(name))) return [];

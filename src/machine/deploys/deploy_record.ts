@@ -1,6 +1,6 @@
 // Maintains the `DeployRecord` in the layout.
 import type { DataModel, DeployRecord, Keys, Program } from "../program.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine_keys.ts";
 import { formatLayout, type Layout, NO_LAYOUT, parseLayout, RECORDED_VERSIONS, versionIn } from "./layout.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";

@@ -2,7 +2,7 @@
 // steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
 import { tryParse } from "../../common/json.ts";
 import type { DataModel, DeployRecord, PlannedStep } from "../program.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 
 /** Followed by `COLLECTION/ID`, it marks an item that was written before its conversion reached it. */
 export const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;

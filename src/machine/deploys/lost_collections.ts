@@ -2,7 +2,7 @@
 import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { listOf } from "../run/call_names.ts";
@@ -28,7 +28,7 @@ function hashOf(collections: readonly string[]): number {
 
 /** Leaves out the names unless the peer may need them, so that a heartbeat usually fits in one packet. */
 export function tellCollections(
-  { state: { runner: { program: { collections } } } }: MachineNode,
+  { state: { program: { collections } } }: MachineNode,
   known: Hello | null,
 ): Pick<NonNullable<PeerBuild>, "collections" | "collectionsHash"> {
   const collectionsHash = hashOf(collections);
@@ -38,7 +38,7 @@ export function tellCollections(
 
 /** Returns whether the peer has other collections, and will list them once it has heard this node's current hash. */
 export function awaitsCollections(node: MachineNode, peer: PeerBuild): boolean {
-  const own = hashOf(node.state.runner.program.collections);
+  const own = hashOf(node.state.program.collections);
   return (peer?.collectionsHash ?? own) !== own && peer?.collections === undefined;
 }
 
@@ -53,7 +53,7 @@ function declares(peer: PeerBuild, name: string, own: readonly string[]): boolea
  */
 export function seemingRename(node: MachineNode, peer?: PeerBuild): string | undefined {
   const stored = storedCollections(node);
-  const { collections: own } = node.state.runner.program;
+  const { collections: own } = node.state.program;
   if (!own.some((name) => !stored.includes(name) && declares(peer, name, own) !== true)) return undefined;
   return stored.find((name) => !own.includes(name) && declares(peer, name, own) !== false);
 }
@@ -68,7 +68,7 @@ export function lostCollectionFindings(node: MachineNode, awaited: readonly stri
   const {
     name,
     peers,
-    state: { runner: { program: { collections } }, dataVersion: data },
+    state: { program: { collections }, dataVersion: data },
     membership: { heartbeats },
   } = node;
   if (data.isRestoring || data.blocker?.kind === "older" || awaited.length > 0) return [];

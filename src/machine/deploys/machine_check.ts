@@ -18,7 +18,7 @@ export class MachineCheck {
 
   /** `undefined` stands for the plain store. */
   get #own(): string | undefined {
-    return this.node.state.runner.program?.name;
+    return this.node.state.program?.name;
   }
 
   /** Returns whether the peer with this storage ID is known to have this node's machine. */
@@ -59,7 +59,7 @@ export class MachineCheck {
   /** Returns why this node cannot take part, or why the machine refuses all calls. */
   get troubles(): Diagnostic[] {
     if (this.#mismatch !== null && !this.node.hasVote) return [this.#mismatch];
-    if (!this.node.state.defersCommands) return [];
+    if (!this.node.state.dataVersion?.isRestoring) return [];
     const text = "a restore of the state machine is unfinished";
     return [diagnostic("restoring", null, text, "wait for it, or run paxos restore again")];
   }

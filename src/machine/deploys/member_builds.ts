@@ -3,7 +3,8 @@ import type { MachineNode } from "../run/runtime_node.ts";
 import { mayConvert } from "./deploy_record.ts";
 import { isDeclared, isSameBuild, NO_BUILD_ID } from "./build_id.ts";
 import { indexRank } from "../indexes/index_health.ts";
-import { type MaintenanceUpdate, maintenanceUpdate } from "../run/maintenance_updates.ts";
+import type { MaintenanceCall } from "../../store/operations.ts";
+import { maintenanceCall } from "../run/maintenance_updates.ts";
 
 /** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
 const FIRST_HEARTBEAT_INTERVALS = 3;
@@ -53,7 +54,7 @@ export class MemberBuilds {
 
   /** The latest version in this node's file that converts items or calls, or 0. */
   get lastConversion(): number {
-    const { model, calls } = this.node.state.runner.program;
+    const { model, calls } = this.node.state.program;
     return Math.max(model.steps.at(-1)?.version ?? 0, calls.lastChange);
   }
 
@@ -62,7 +63,7 @@ export class MemberBuilds {
    * Those that the restore of an older backup brings back are no deploy.
    */
   get lacksBuildId(): boolean {
-    const { options, peers, state, state: { runner: { program: { model, buildId } } } } = this.node;
+    const { options, peers, state, state: { program: { model, buildId } } } = this.node;
     if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
     // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
     const { version, layout } = state.dataVersion;
@@ -84,7 +85,7 @@ export class BuildsOfVersion {
   readonly ids = new Map<string, string | undefined>();
 
   constructor(private readonly node: MachineNode, version: number) {
-    const { name: self, state: { members, runner: { program } }, membership: { heartbeats } } = node;
+    const { name: self, state: { members, program }, membership: { heartbeats } } = node;
     for (const name of members.names) {
       const build = name === self ? { ...program.model, id: program.buildId } : heartbeats.of(name)?.build;
       if (build?.version === version) this.ids.set(name, build.id);
@@ -110,12 +111,12 @@ export class BuildsOfVersion {
   }
 }
 
-/** Returns the update with which another build takes over the pending steps, as when a fix is deployed. */
-export function handOverUpdate(node: MachineNode): MaintenanceUpdate | null {
+/** Returns the call with which another build takes over the pending steps, as when a fix is deployed. */
+export function handOverCall(node: MachineNode): MaintenanceCall | null {
   const { version, isRestoring, layout: { deploy } } = node.state.dataVersion;
   if (deploy?.buildId === undefined || isRestoring) return null;
   const builds = new BuildsOfVersion(node, version);
   if (builds.hasMajority(deploy.buildId)) return null;
   const { majorityIds, arePerHost } = builds;
-  return majorityIds.length > 0 || arePerHost ? maintenanceUpdate(".migrate.handOver", majorityIds[0] ?? null) : null;
+  return majorityIds.length > 0 || arePerHost ? maintenanceCall(".migrate.handOver", majorityIds[0] ?? null) : null;
 }

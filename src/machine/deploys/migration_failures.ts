@@ -1,8 +1,6 @@
-import { isMigration, migrationUpdate } from "../run/maintenance_updates.ts";
+import { migrationCall } from "../run/maintenance_updates.ts";
 import { causeOfCode } from "../../store/refusals.ts";
-import { lacksIn } from "../../protocol/result_text.ts";
-import { whoLacks } from "../../store/stand_in.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import type { CommitResult } from "../../store/operations.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { isRepair } from "../run/repair.ts";
 
@@ -48,14 +46,17 @@ export class MigrationFailures {
   }
 
   /** Call this after each entry. */
-  applied(results: readonly UpdateResult[]): void {
+  applied(results: readonly CommitResult[]): void {
     const { env, out, state } = this.node;
-    const { model } = state.runner.program;
-    for (const { update, applied, code, result = "" } of results) {
-      if (applied) {
-        if (this.#failure !== null && isRepair(update)) this.#failure = null;
-      } else if (isMigration(update) && update.value === migrationUpdate(model.version).value) {
-        const text = code === "shortage" ? whoLacks(lacksIn(result)) : result;
+    const { model } = state.program;
+    for (const result of results) {
+      const { call } = result.operation;
+      if (result.kind === "applied") {
+        if (this.#failure !== null && isRepair(call)) this.#failure = null;
+      } else if (
+        result.kind === "refused" && call.kind === "maintenance" && call.text === migrationCall(model.version).text
+      ) {
+        const { code, text } = result;
         const known = this.recent;
         // Log only new failures. For lack of room, compare the codes, because the sizes in the text vary.
         if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {

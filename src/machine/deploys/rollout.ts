@@ -1,9 +1,9 @@
 import { SchemaChecks } from "../indexes/schema_checks.ts";
 import { type DataVersion, dueWork } from "./data_version.ts";
-import { BuildsOfVersion, handOverUpdate, MemberBuilds, SET_BUILD_ID } from "./member_builds.ts";
+import { BuildsOfVersion, handOverCall, MemberBuilds, SET_BUILD_ID } from "./member_builds.ts";
 import type { Hello } from "../../protocol/messages.ts";
-import type { Update } from "../../store/entry.ts";
-import { isMaintenance, isMigration, type MaintenanceUpdate, migrationUpdate } from "../run/maintenance_updates.ts";
+import type { Invocation, MaintenanceCall } from "../../store/operations.ts";
+import { isMigration, migrationCall } from "../run/maintenance_updates.ts";
 import type { Blocker } from "./layout.ts";
 import type { DataModel } from "../program.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -69,7 +69,7 @@ export class Rollout {
   }
 
   get #model(): DataModel {
-    return this.node.state.runner.program.model;
+    return this.node.state.program.model;
   }
 
   /** Why this node's file cannot run the machine's calls now; `null` if it can. */
@@ -97,7 +97,7 @@ export class Rollout {
   }
 
   tell(known: Hello | null = null): Pick<Hello, "build"> {
-    const { buildId: id } = this.node.state.runner.program;
+    const { buildId: id } = this.node.state.program;
     return {
       build: {
         version: this.#model.version,
@@ -120,7 +120,7 @@ export class Rollout {
   /** Call this after each heartbeat. Returns whether it may be the last one that a step of a deploy was waiting for. */
   heard(): boolean {
     this.#checks.review(this.isSettled);
-    return !this.isSettled && (this.work === "switch" || this.trial.isPending || handOverUpdate(this.node) !== null);
+    return !this.isSettled && (this.work === "switch" || this.trial.isPending || handOverCall(this.node) !== null);
   }
 
   /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
@@ -160,7 +160,7 @@ export class Rollout {
 
   /** Returns whether a peer with this node's version might convert the data differently. */
   protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
-    const { node, node: { state: { runner: { program } } } } = this;
+    const { node, node: { state: { program } } } = this;
     const { version, isEmpty } = node.state.dataVersion;
     const migrates = this.builds.hasStepsAhead || (!isEmpty && lastConversion > version);
     return !isSameBuild(id, program.buildId) && migrates &&
@@ -183,18 +183,19 @@ export class Rollout {
   }
 
   /** Returns the update that does `work`; `null` if there is none, or during the pause after a failure. */
-  next(): MaintenanceUpdate | null {
+  next(): MaintenanceCall | null {
     if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
-    return migrationUpdate(this.#model.version);
+    return migrationCall(this.#model.version);
   }
 
   /** Returns why this node must not run a command or timer now. */
-  blockerFor(update: Update): Blocker | null {
+  blockerFor(call: Invocation): Blocker | null {
     const { blocker } = this;
-    if (isMigration(update)) return this.next()?.value === update.value ? null : blocker ?? MIGRATING;
-    // Other maintenance is never blocked, because a migration may need the room that deleting expired answers frees.
-    if (isMaintenance(update)) return null;
-    const { inMigration } = builtInOf(callOf(update)) ?? {};
+    if (call.kind === "maintenance") {
+      // Other maintenance is never blocked, because a migration may need the space that deleting expired answers frees.
+      return !isMigration(call) || this.next()?.text === call.text ? null : blocker ?? MIGRATING;
+    }
+    const { inMigration } = builtInOf(callOf(call)) ?? {};
     if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;
     if (this.failures.current !== null) return null;
     const isConverting = this.node.state.dataVersion.layout.steps.length > 0;

@@ -6,7 +6,7 @@ import { indexRank } from "../indexes/index_health.ts";
 import type { MigrationFailure } from "./migration_failures.ts";
 import { ON_TRIAL, type Rollout } from "./rollout.ts";
 import { closesMachine, type PendingStep } from "./layout.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
 import { causeOfCode } from "../../store/refusals.ts";
 import type { Store } from "../../store/store.ts";
@@ -21,7 +21,7 @@ type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migrati
 const MAX_ERROR_LENGTH = 400;
 
 export function machineReport({ state }: MachineNode, rollout: Rollout): Pick<StatusResult, "machine"> {
-  const { name, model } = state.runner.program;
+  const { name, model } = state.program;
   const data = state.dataVersion;
   const { version, isRestoring, layout: { steps } } = data;
   const isWaiting = rollout.blocker?.kind === "newer" && model.version > version;
@@ -97,7 +97,7 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
     const text = `a majority, including node ${name}, has files that are older than the data`;
     return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
   }
-  const { version } = state.runner.program.model;
+  const { version } = state.program.model;
   // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
   // a rollout, so it would otherwise hold up the rollback too.
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
@@ -176,7 +176,7 @@ export function fileFindings(
 /** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
 function buildConflict(node: MachineNode, rollout: Rollout): string | null {
   if (!rollout.builds.hasStepsAhead) return null;
-  const { ids, majorityIds, arePerHost } = new BuildsOfVersion(node, node.state.runner.program.model.version);
+  const { ids, majorityIds, arePerHost } = new BuildsOfVersion(node, node.state.program.model.version);
   if (majorityIds.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
   return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
 }

@@ -21,7 +21,7 @@ export class UnboundCalls {
 
   /** Call this for each call that this node is about to run. Returns why it must not. */
   screen(call: Call): Refusal | null {
-    const { env, state: { runner: { program: { calls } } } } = this.node;
+    const { env, state: { program: { calls } } } = this.node;
     const isClients = call.kind === "command" || call.kind === "query";
     if (call.binding !== null || !isClients || calls.lastChange === 0) return null;
     for (const name of call.form === "list" ? call.names : [call.name]) {

@@ -1,6 +1,7 @@
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine_keys.ts";
 import type { Contents } from "../../store/rows/contents.ts";
 import { isBefore } from "../../common/key_order.ts";
+import type { Row } from "../../store/steps.ts";
 import type { Store } from "../../store/store.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
 import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../deploys/layout.ts";
@@ -89,7 +90,7 @@ export class DerivedIndexes implements IndexSource {
     return index.definition;
   }
 
-  readonly #mark = (key: string): void => {
+  readonly #mark = ([key]: Row): void => {
     // A restore or a migration begins with one of these rows, and writes items without `set`.
     if (key === MACHINE_PREFIX || key === LAYOUT_KEY) this.trustsWrites = false;
     for (const index of this.#tasks) {
@@ -120,7 +121,7 @@ export class DerivedIndexes implements IndexSource {
       index.awaitsMigration = isClosedBy(index.findsMisfits ? ofItems! : steps!, collection);
       index.convertedBy = conversions.findLast(({ target }) => target === collection)?.version;
     }
-    contents.onRowChanged = this.#mark;
+    contents.rowListeners.add(this.#mark);
     this.#seen = { contents, data, conversions };
   }
 
@@ -145,9 +146,10 @@ export class DerivedIndexes implements IndexSource {
     const prefix = `${MACHINE_PREFIX}${old.target}/`;
     if (!this.#tasks.some(({ definition }) => definition.prefix === prefix)) return;
     const mark = (first = "", last?: string): void => {
-      for (const [key] of this.store.rows.from(prefix + first)) {
+      for (const row of this.store.rows.from(prefix + first)) {
+        const [key] = row;
         if (!key.startsWith(prefix) || (last !== undefined && isBefore(prefix + last, key))) return;
-        this.#mark(key);
+        this.#mark(row);
       }
     };
     if (rest === undefined) return mark(old.after, old.last);

@@ -2,7 +2,7 @@ import type { CallParts } from "../run/call_parts.ts";
 import { type DerivedIndex, describeIndexFailure, type DueItem, type IndexFailure } from "./derived_index.ts";
 import { watchedKey } from "./reader.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
-import type { UpdateResult } from "../../store/session_records.ts";
+import type { CommitResult } from "../../store/operations.ts";
 import { Call, callOf } from "../run/call.ts";
 import { isRepair } from "../run/repair.ts";
 import type { CallGuard } from "../run/call_guard.ts";
@@ -85,7 +85,7 @@ export class Indexer {
   }
 
   /** Call this after each entry. */
-  applied(results: readonly UpdateResult[]): void {
+  applied(results: readonly CommitResult[]): void {
     for (const index of this.node.state.indexes.tasks) {
       const key = index.halt?.key;
       if (!key || !results.some((result) => repairs(result, key))) continue;
@@ -111,7 +111,7 @@ export class Indexer {
 
   /** Returns how long it took. */
   #runSlice(due: DerivedIndex[]): number {
-    const { options, sizes, state: { runner } } = this.node;
+    const { options, sizes, state: { program } } = this.node;
     const { live, scheduler, timeLimit } = this.calls;
     const suspect = this.#suspect;
     // The indexes take turns at going first, so that a slow function starves no other.
@@ -122,7 +122,7 @@ export class Indexer {
       items: index.due(size / due.length),
       repaired: this.#repaired.get(index),
     }));
-    const limitMs = Math.max(suspect ? runner.timeLimitMs : 0, FIRST_LIMIT_MS);
+    const limitMs = Math.max(suspect ? program.timeLimitMs : 0, FIRST_LIMIT_MS);
     const { tookMs, culprit } = computeSlice(batches, limitMs, timeLimit, options.callGuard);
     for (const { index, items } of batches) {
       const changed = index.commit(items);
@@ -200,8 +200,8 @@ export class Indexer {
   }
 }
 
-function repairs({ applied, update }: UpdateResult, key: string): boolean {
-  return applied && isRepair(update) && Object(callOf(update).argument).key === key;
+function repairs({ kind, operation: { call } }: CommitResult, key: string): boolean {
+  return kind === "applied" && isRepair(call) && Object(callOf(call).argument).key === key;
 }
 
 function hasWork(index: DerivedIndex): boolean {

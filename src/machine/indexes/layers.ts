@@ -2,7 +2,7 @@ import { isBefore } from "../../common/key_order.ts";
 import { SortedMap } from "../../common/sorted_map.ts";
 import { MARKER_PREFIX } from "../deploys/layout.ts";
 import type { IndexFunction, IndexOutage, Keys } from "../program.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import type { Row } from "../../store/steps.ts";
 import type { Table } from "../../store/rows/table.ts";
 

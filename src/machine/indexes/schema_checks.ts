@@ -14,7 +14,7 @@ export class SchemaChecks {
 
   /** Identifies the build as exactly as the host can; `undefined` if it cannot, or if the machine has no schemas. */
   get hash(): number | undefined {
-    const { buildId, checks } = this.node.state.runner.program;
+    const { buildId, checks } = this.node.state.program;
     const ownId = this.node.options.servedBuilds?.ownId;
     return checks.length === 0 || ownId === undefined ? undefined : fnv1a(`${buildId} ${ownId}`);
   }

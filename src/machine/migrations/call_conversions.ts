@@ -137,7 +137,7 @@ export class CallConversions {
     let listed = from;
     while (this.changes[listed + 1] !== undefined) listed++;
     const { calls, isList } = table === "commands"
-      ? parseCommands({ value: text }, this.names.commands)
+      ? parseCommands(text, this.names.commands)
       : { calls: [parseQuery(text, this.names.queries)], isList: false };
     const paths = calls.map(([name]) => this.pathOf(table, name, from, listed));
     const stuck = paths.find(({ version }) => version < this.version);

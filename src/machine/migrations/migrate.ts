@@ -1,5 +1,5 @@
 import { headerOf, type Replicable } from "../program.ts";
-import { MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { TIME_DIGITS, withVersion } from "../timers/timer_rows.ts";
 import type { Key } from "../define/collection_types.ts";
 import { storedNameOf } from "../define/declaration.ts";

@@ -1,6 +1,6 @@
-import type { Entry, Output, Update } from "../../store/entry.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { CommitResult, DueTimer, Output, SingleCall } from "../../store/operations.ts";
 import { describeText } from "../../store/entry_text.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
 import { updateBytes } from "../../store/sizes.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -9,12 +9,11 @@ import { commandOf, type Obstacle, TimerQueue } from "../timers/timer_queue.ts";
 import type { Maintenance } from "./maintenance.ts";
 import type { ClusterClock, MachineNode } from "./runtime_node.ts";
 import type { PageLimits } from "./commands/speculation.ts";
-import { isMaintenance } from "./maintenance_updates.ts";
 import { TIMERS } from "../program.ts";
 import { isClosedBy, isExclusive } from "../deploys/layout.ts";
-import { callOf, isCommand } from "./call.ts";
-import { TIMER_PREFIX } from "../../store/machine_keys.ts";
-import { timerUpdate } from "../timers/timer_rows.ts";
+import { callOf } from "./call.ts";
+import { TIMER_PREFIX } from "../machine_keys.ts";
+import { dueTimer } from "../timers/timer_rows.ts";
 import { rowNamedBy } from "./built_ins.ts";
 
 const MAX_PER_ENTRY = 256;
@@ -92,7 +91,7 @@ export class BackgroundWork {
   }
 
   /** The timer or maintenance that this node would run next, if one is due. */
-  get first(): Update | undefined {
+  get first(): SingleCall | undefined {
     const [next] = this.#work(this.time.forQuery);
     return next;
   }
@@ -118,7 +117,7 @@ export class BackgroundWork {
 
   get #mayRun(): boolean {
     const { state } = this.node;
-    return state.clusterId !== undefined && !state.defersCommands;
+    return state.clusterId !== undefined && !state.dataVersion.isRestoring;
   }
 
   /**
@@ -130,7 +129,7 @@ export class BackgroundWork {
       !isClosedBy(this.node.state.dataVersion.layout.steps, TIMERS);
   }
 
-  *#work(now: number): Iterable<Update> {
+  *#work(now: number): Iterable<SingleCall> {
     if (!this.#mayRun) return;
     const pages = [this.maintenance.nextExpiry(now), this.maintenance.nextOfDeploy(this.rollout)].filter((
       page,
@@ -180,54 +179,54 @@ export class BackgroundWork {
   }
 
   /**
-   * Makes sure that there is an entry with `updates` while work is due. The work itself is added only when the entry is
-   * completed, so that a follower does not forward it to the leader.
+   * Whether this node should propose an entry for due work. The work itself is added only when the entry is completed,
+   * so that a follower does not forward it to the leader.
    */
-  addTo(entry: Entry | null): Entry | null {
-    if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
-    const next = this.first;
-    return next && (this.node.links?.mayPropose(next, 0) ?? true) ? { ...entry, updates: [] } : entry;
+  get isDue(): boolean {
+    return this.#waitMs() <= 0 && this.first !== undefined && (this.node.links?.isReady ?? true);
   }
 
   /** Returns the work for an entry with this time, size limit and number of other updates. */
-  due(now: number, maxBytes: number, others: number): readonly Update[] {
+  due(now: number, maxBytes: number, others: number): readonly SingleCall[] {
     if (now < this.#nextAt || this.#isHeld) return [];
     if (others > 0) this.#clientSeenAtMs = this.node.env.now();
     const maxCount = Math.max(this.#hasClients && !this.#followsResults ? MAX_BESIDE_CLIENTS : MAX_PER_ENTRY, others);
-    const due: Update[] = [];
+    const due: SingleCall[] = [];
     let bytes = 0;
-    for (const update of this.#work(now)) {
-      bytes += updateBytes(update);
-      if (due.push(update) === maxCount || bytes >= maxBytes / 2) break;
+    for (const call of this.#work(now)) {
+      bytes += updateBytes(call);
+      if (due.push(call) === maxCount || bytes >= maxBytes / 2) break;
     }
     return due;
   }
 
   /** Returns the timers that a worker's report has added, in the order in which they would run from the store. */
-  dueAfter(update: Update, { writes = [] }: Output): readonly Update[] {
-    if (!rowNamedBy(callOf(update))?.addsDueTimers) return [];
+  dueAfter(call: SingleCall, { writes }: Output): readonly DueTimer[] {
+    if (!rowNamedBy(callOf(call))?.addsDueTimers) return [];
     if (this.#isHeld || !this.#runsTimers) return [];
     const rows = writes.filter(([key]) => key.startsWith(TIMER_PREFIX)).sort(([a], [b]) => a < b ? -1 : 1);
-    return this.#queue.leadingRunnable(rows.map(([key, value]) => timerUpdate(key, value!)));
+    return this.#queue.leadingRunnable(rows.map(([key, value]) => dueTimer(key, value!)));
   }
 
   /** Call this after each entry. */
-  applied({ lease }: Entry, results: readonly UpdateResult[]): void {
+  applied({ lease }: Entry, results: readonly CommitResult[]): void {
     const { env, name, out, paxos, promisedEarlier } = this.node;
-    this.#followsResults = results.some(({ update }) => isCommand(update) && rowNamedBy(callOf(update))?.addsDueTimers);
+    this.#followsResults = false;
     let hasWork = false;
     for (const result of results) {
-      const { timer, value } = result.update;
-      if (timer === undefined) continue;
+      const { call } = result.operation;
+      if (call.kind === "command") this.#followsResults ||= rowNamedBy(callOf(call))?.addsDueTimers ?? false;
+      if (call.kind === "command" || call.kind === "batch") continue;
       hasWork = true;
-      this.#pageGoesFirst = !isMaintenance(result.update);
-      if (!this.#queue.settle(result) || result.code === "unavailable") continue;
+      this.#pageGoesFirst = call.kind === "timer";
+      const code = result.kind === "refused" ? result.code : null;
+      if (call.kind !== "timer" || !this.#queue.settle(call, code) || code === "unavailable") continue;
       if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
       this.#loggedAtMs = env.now();
-      const textFor = (call: string): string =>
-        `the timer ${call} waits for room: delete keys, raise the quota, or see paxos doctor`;
-      const redactedText = textFor(`${timer} (${commandOf(result.update)})`);
-      out.put({ kind: "trouble", text: textFor(describeText(value ?? "", MAX_LOGGED)), redactedText });
+      const textFor = (shown: string): string =>
+        `the timer ${shown} waits for room: delete keys, raise the quota, or see paxos doctor`;
+      const redactedText = textFor(`${call.key} (${commandOf(call.text)})`);
+      out.put({ kind: "trouble", text: textFor(describeText(call.text, MAX_LOGGED)), redactedText });
     }
     if (hasWork) this.#electedAtMs = null;
     else if (lease?.node === name && !promisedEarlier) this.#electedAtMs ??= env.now();

@@ -1,10 +1,11 @@
 // A call travels and is stored as text: `["add",{"item":"chair"}]`, a list of those, or a bare name. This file tells
 // calls from other writes and reads, and takes their text apart for nodes and clients.
-import type { Update } from "../../store/entry.ts";
+import type { BatchCall, CommandCall, Invocation } from "../../store/operations.ts";
+import type { ClientUpdate } from "../../protocol/requests.ts";
 import { tryParse } from "../../common/json.ts";
 
-/** Returns whether a machine takes this update as a command. */
-export function isCommand({ key, steps }: Pick<Update, "key" | "steps">): boolean {
+/** Returns whether a machine takes a client's update as a command. */
+export function isCommand({ key, steps }: Pick<ClientUpdate, "key" | "steps">): boolean {
   return !key && steps === undefined;
 }
 
@@ -27,12 +28,10 @@ export function batchCommand(series: string): string {
   return `[".batch","${series}"]`;
 }
 
-export function isBatchCommand(value: unknown): boolean {
-  return typeof value === "string" && /^\["\.batch","\w{1,16}"\]$/.test(value);
+/** The inverse of `batchCommand`; `undefined` for any other value. */
+export function seriesOf(value: string | null): string | undefined {
+  return /^\["\.batch","(\w{1,16})"\]$/.exec(value ?? "")?.[1];
 }
-
-/** An update with this key in its field `timer` is maintenance. No row has the key. */
-export const MAINTENANCE_KEY = "_machine/.upkeep";
 
 /**
  * Matches the start of a call. It captures the second bracket of a list of calls, and the first name with its quotes.
@@ -120,22 +119,26 @@ export class Call {
   }
 }
 
-const CALLS = new WeakMap<Update, Call>();
+const CALLS = new WeakMap<Invocation, Call>();
 
-/** Returns the call in a command. Its name and version are read once, however many parts of the node ask. */
-export function callOf(update: Update): Call {
-  let call = CALLS.get(update);
+/**
+ * Parses a call once, however many parts of the node ask. A batch is scheduled and routed as its first command.
+ */
+export function callOf(invocation: Invocation): Call {
+  let call = CALLS.get(invocation);
   if (call !== undefined) return call;
-  const { timer, value, token, idempotencyKey } = update;
-  const kind = timer === undefined ? "command" : timer === MAINTENANCE_KEY ? "maintenance" : "timer";
-  CALLS.set(update, call = new Call(kind, value ?? "", token, idempotencyKey));
+  if (invocation.kind === "batch") call = new Call("command", invocation.commands[0]?.[0] ?? "", invocation.token);
+  else if (invocation.kind !== "command") call = new Call(invocation.kind, invocation.text);
+  else call = new Call("command", invocation.text, invocation.token, invocation.idempotencyKey);
+  CALLS.set(invocation, call);
   return call;
 }
 
-/** Returns the commands of a batch as updates of their own, or else the update itself. */
-export function commandsOf(update: Update): readonly Update[] {
-  const { batch, session, token } = update;
-  return batch?.map(([value, idempotencyKey]) => ({ value, session, token, idempotencyKey } as Update)) ?? [update];
+/** Returns the commands of a batch as calls of their own. */
+export function commandsOf({ commands, session, token }: BatchCall): CommandCall[] {
+  return commands.map((
+    [text, idempotencyKey],
+  ) => ({ kind: "command", session, text, token, idempotencyKey } as CommandCall));
 }
 
 /** Returns a query as errors quote it. Text that is not JSON stays as it is, to show the mistake. */

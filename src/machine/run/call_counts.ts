@@ -1,10 +1,8 @@
-import { Call, callOf, isCommand } from "./call.ts";
-import type { BatchCommand, BatchResult, Entry } from "../../store/entry.ts";
+import { Call, callOf } from "./call.ts";
+import type { BatchCommand, BatchResult, CommitResult } from "../../store/operations.ts";
 import { tryParse } from "../../common/json.ts";
 import { kindOfCode } from "../../store/refusals.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
 import { type CallReport, type CallType, OUTCOMES, type Tally } from "../../protocol/activity.ts";
-import { isMaintenance } from "./maintenance_updates.ts";
 import type { Program } from "../program.ts";
 
 /** Stands for lists of commands, built-in calls, and names that the machine lacks or the viewer may not see. */
@@ -26,12 +24,14 @@ export class CallCounts {
   }
 
   /** Counts the commands of a chosen entry: each one once, however often it was sent or run. */
-  applied(results: readonly UpdateResult[], outputs?: Entry["outputs"]): void {
-    for (const [at, { update, applied, result, code, isNew, expired }] of results.entries()) {
-      if (!isNew || expired || !isCommand(update) || isMaintenance(update)) continue;
-      if (update.batch === undefined) this.count(callOf(update), applied ? null : code ?? "machine");
-      else if (applied) this.#countBatch(update.batch, result);
-      if (applied) outputs?.[at]?.folded?.forEach((name) => this.count(new Call("timer", name), null));
+  applied(results: readonly CommitResult[]): void {
+    for (const result of results) {
+      const { call, folded } = result.operation;
+      if (!result.isNew || result.kind === "unknown" || call.kind === "maintenance") continue;
+      if (call.kind !== "batch") this.count(callOf(call), result.kind === "refused" ? result.code : null);
+      if (result.kind !== "applied") continue;
+      if (call.kind === "batch") this.#countBatch(call.commands, result.result);
+      folded?.forEach((name) => this.count(new Call("timer", name), null));
     }
   }
 

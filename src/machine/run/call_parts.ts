@@ -1,4 +1,4 @@
-import type { FreeSpace, MachineNode } from "./runtime_node.ts";
+import type { MachineNode } from "./runtime_node.ts";
 import { Execution } from "./commands/execution.ts";
 import type { LiveQueries } from "./queries/live_queries.ts";
 import { Queries } from "./queries/queries.ts";
@@ -14,10 +14,10 @@ export interface CallParts {
   readonly live: LiveQueries;
 }
 
-export function buildCallParts(node: MachineNode, room: FreeSpace): CallParts {
+export function buildCallParts(node: MachineNode): CallParts {
   const scheduler = node.createPiece(Scheduler, node);
   const timeLimit = new TimeLimit(node);
-  const execution = node.createPiece(Execution, node, room, timeLimit, scheduler);
+  const execution = node.createPiece(Execution, node, timeLimit, scheduler);
   const queries = new Queries(node, scheduler, timeLimit);
   return { scheduler, timeLimit, execution, queries, live: queries.live };
 }

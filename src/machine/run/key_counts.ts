@@ -1,5 +1,5 @@
 // Counts keys by their ranks, in a time that does not depend on their number.
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { invalidArgument } from "../../store/refusals.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import type { Keys, Program } from "../program.ts";

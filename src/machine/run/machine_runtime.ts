@@ -2,22 +2,23 @@ import { BackgroundWork } from "./background_work.ts";
 import type { CallParts } from "./call_parts.ts";
 import type { Queries } from "./queries/queries.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
-import type { CommandSource } from "./commands/command_source.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import type { CommandSource } from "./commands/entry_run.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { CommandCall, CommitResult, OperationResult, Update } from "../../store/operations.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
 import type { MachineNode } from "./runtime_node.ts";
-import { KeyedSpeculation } from "./commands/speculation.ts";
+import { Speculation } from "./commands/speculation.ts";
 import type { MachineTimer, Pacing, Reports, Runtime, SlowCall } from "./runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
-import type { UpdateResult } from "../../store/session_records.ts";
 import { Maintenance } from "./maintenance.ts";
 import { rowNamedBy } from "./built_ins.ts";
-import { callOf, isCommand } from "./call.ts";
+import { callOf } from "./call.ts";
 import { machineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
 import { TrialLog } from "../deploys/build_trial.ts";
-import { mayCut } from "./commands/long_arguments.ts";
+import type { Selection } from "./commands/execution.ts";
+import { isMigration } from "./maintenance_updates.ts";
 
 /**
  * Runs a machine: its calls, timers, maintenance and deploys.
@@ -25,7 +26,6 @@ import { mayCut } from "./commands/long_arguments.ts";
  * @internal
  */
 export class MachineRuntime implements Runtime {
-  readonly isCommand = isCommand;
   readonly pacing: Pacing;
   readonly queries: Queries;
   readonly background: BackgroundWork;
@@ -37,13 +37,15 @@ export class MachineRuntime implements Runtime {
   readonly #trialLog: TrialLog;
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
-    dueAfter: (update, output) => this.background.dueAfter(update, output),
-    refusalOf: (update) => this.routing.refusalOf(update),
-    speculate: (entry, limitMs) => {
-      const page = this.background.pageLimits(limitMs);
-      const { state, options } = this.node;
-      return new KeyedSpeculation(state, this.rollout, entry, page, this.#maintenance.idempotencyTtlMs, options);
-    },
+    dueAfter: (call, output) => this.background.dueAfter(call, output),
+    refusalOf: (call) => this.routing.refusalOf(call),
+    speculate: (items, lacksSpace, limitMs) =>
+      new Speculation(this.node, this.rollout, {
+        migrates: items.some((item) => item.kind === "maintenance" && isMigration(item)),
+        lacksSpace,
+        idempotencyTtlMs: () => this.#maintenance.idempotencyTtlMs,
+        pageLimits: () => this.background.pageLimits(limitMs),
+      }),
   };
 
   constructor(private readonly node: MachineNode, readonly calls: CallParts, readonly rollout: Rollout) {
@@ -67,30 +69,30 @@ export class MachineRuntime implements Runtime {
   }
 
   cuts(update: Update): boolean {
-    return mayCut(this.node, update);
+    return this.calls.execution.mayCut(update);
   }
 
-  resultForClient(update: Update, result: string): string {
-    const { store } = this.node.state;
-    return (isCommand(update) && rowNamedBy(callOf(update))?.forClient?.(store.rows, result)) || result;
+  resultForClient(call: CommandCall, result: string): string {
+    return rowNamedBy(callOf(call))?.forClient?.(this.node.state.store.rows, result) || result;
   }
 
-  addTo(entry: Entry | null): Entry | null {
-    return this.background.addTo(entry);
+  get hasDueCalls(): boolean {
+    return this.background.isDue;
   }
 
-  complete(entry: Entry, maxBytes: number): Entry {
-    return this.calls.execution.complete(entry, maxBytes, this.#source);
+  complete(entry: Entry, selection: Selection): Entry {
+    return this.calls.execution.complete(entry, selection, this.#source);
   }
 
-  applied(entry: Entry, results: readonly UpdateResult[]): void {
+  applied(entry: Entry, results: readonly OperationResult[]): void {
+    const commits = results.filter((result): result is CommitResult => result.operation.kind === "commit");
     this.calls.scheduler.decided();
-    this.calls.scheduler.counts.applied(results, entry.outputs);
+    this.calls.scheduler.counts.applied(commits);
     this.calls.execution.applied(entry, results);
-    this.#indexer.applied(results);
-    if (!this.rollout.isSettled) this.rollout.failures.applied(results);
-    this.#maintenance.applied(results);
-    this.background.applied(entry, results);
+    this.#indexer.applied(commits);
+    if (!this.rollout.isSettled) this.rollout.failures.applied(commits);
+    this.#maintenance.applied(commits);
+    this.background.applied(entry, commits);
   }
 
   skipped(): void {
@@ -131,7 +133,7 @@ export class MachineRuntime implements Runtime {
   }
 
   tell(known: Hello | null): Partial<Hello> {
-    const { options: { runtime = DENO }, state: { runner: { program: { name, idempotencyTtlMs } } } } = this.node;
+    const { options: { runtime = DENO }, state: { program: { name, idempotencyTtlMs } } } = this.node;
     return {
       machine: name,
       idempotencyTtlMs,

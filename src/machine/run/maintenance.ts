@@ -2,14 +2,14 @@ import { isResultKey } from "../actions/rows.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { commandOf } from "../timers/timer_queue.ts";
 import { describeText } from "../../store/entry_text.ts";
-import { expiryUpdate } from "./commands/kept_answers.ts";
-import { recurrenceUpdate } from "../timers/recurrences.ts";
-import { isMaintenance, isMigration, type MaintenanceUpdate } from "./maintenance_updates.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import { expiryCall } from "./commands/kept_answers.ts";
+import { recurrenceCall } from "../timers/recurrences.ts";
+import { isMigration } from "./maintenance_updates.ts";
+import type { CommitResult, MaintenanceCall } from "../../store/operations.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { MachineNode } from "./runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
-import { handOverUpdate } from "../deploys/member_builds.ts";
+import { handOverCall } from "../deploys/member_builds.ts";
 
 /** The pause after maintenance was refused, so that a persistent failure does not fill the chain with retries. */
 const RETRY_MS = 5000;
@@ -40,7 +40,7 @@ export class Maintenance {
   constructor(private readonly node: MachineNode) {}
 
   tell(): Pick<Hello, "recurring"> {
-    const { recurring } = this.node.state.runner.program;
+    const { recurring } = this.node.state.program;
     return recurring.length > 0 ? { recurring: fnv1a(JSON.stringify(recurring)) } : {};
   }
 
@@ -49,36 +49,36 @@ export class Maintenance {
    * answer expires early during a deploy that changes the time.
    */
   get idempotencyTtlMs(): number {
-    const { peers, state: { runner }, membership: { heartbeats } } = this.node;
+    const { peers, state: { program }, membership: { heartbeats } } = this.node;
     return Math.max(
-      runner.program.idempotencyTtlMs,
+      program.idempotencyTtlMs,
       ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0),
     );
   }
 
-  next(): MaintenanceUpdate | null {
-    const { env, state: { runner, store } } = this.node;
+  next(): MaintenanceCall | null {
+    const { env, state: { program, store } } = this.node;
     if (env.now() < Math.max(this.#retryAtMs, this.#compareAtMs)) return null;
-    const update = recurrenceUpdate(store.rows, runner.program.recurring);
+    const update = recurrenceCall(store.rows, program.recurring);
     if (update !== null && this.#isDeclaredByQuorum) return update;
     this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
     return null;
   }
 
-  /** Returns the update that deletes the next page of expired answers. It needs none of the machine's code. */
-  nextExpiry(now: number): MaintenanceUpdate | null {
+  /** Returns the call that deletes the next page of expired answers. It needs none of the machine's code. */
+  nextExpiry(now: number): MaintenanceCall | null {
     const { env, settings, state: { store } } = this.node;
     if (env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
     const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
-    const update = expiryUpdate(store.rows, now - delayMs);
+    const update = expiryCall(store.rows, now - delayMs);
     if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
     return update;
   }
 
-  /** Returns the next update of a deploy: a hand-over, or a page of a migration. */
-  nextOfDeploy(rollout: Rollout): MaintenanceUpdate | null {
+  /** Returns the next call of a deploy: a hand-over, or a page of a migration. */
+  nextOfDeploy(rollout: Rollout): MaintenanceCall | null {
     if (this.node.env.now() < this.#retryAtMs) return rollout.next();
-    return handOverUpdate(this.node) ?? rollout.next();
+    return handOverCall(this.node) ?? rollout.next();
   }
 
   /**
@@ -97,21 +97,22 @@ export class Maintenance {
    * Logs the timers of an entry that have failed. A timer that still has its row was only deferred, as for lack of
    * room, and is not logged here.
    */
-  applied(results: readonly UpdateResult[]): void {
+  applied(results: readonly CommitResult[]): void {
     const { env, name, out, paxos, state: { store } } = this.node;
     this.#hasProposedLast = paxos.learner.chosenId?.node === name;
     let count = 0;
-    for (const { update, update: { timer, value }, applied, result } of results) {
-      if (timer === undefined || applied || result === undefined || store.rows.get(timer) !== undefined) continue;
-      if (isMigration(update)) continue;
-      if (isMaintenance(update)) this.#retryAtMs = env.now() + RETRY_MS;
+    for (const result of results) {
+      const { call } = result.operation;
+      if (result.kind !== "refused" || call.kind === "command" || call.kind === "batch" || isMigration(call)) continue;
+      if (call.kind === "maintenance") this.#retryAtMs = env.now() + RETRY_MS;
+      else if (store.rows.get(call.key) !== undefined) continue;
       if (++count > MAX_LINES) continue;
-      const call = describeText(value ?? "", MAX_LOGGED);
-      const subject = isResultKey(timer) ? "an action's result" : "the timer";
+      const key = call.kind === "timer" ? call.key : "of maintenance";
+      const subject = isResultKey(key) ? "an action's result" : "the timer";
       out.put({
         kind: "trouble",
-        text: `${subject} ${call} has failed: ${result}`,
-        redactedText: `${subject} ${timer} (${commandOf(update)}) has failed`,
+        text: `${subject} ${describeText(call.text, MAX_LOGGED)} has failed: ${result.text}`,
+        redactedText: `${subject} ${key} (${commandOf(call.text)}) has failed`,
       });
     }
     if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });

@@ -1,3 +1,4 @@
+import type { Operation } from "../../store/operations.ts";
 import type { Runtime } from "./runtime.ts";
 
 /** The runtime of the built-in store, which has no code to run. */
@@ -21,9 +22,10 @@ export const PLAIN_RUNTIME: Runtime = {
     takeCauseOf: () => null,
   },
   queries: null,
-  isCommand: () => false,
-  addTo: (entry) => entry,
-  complete: (entry) => entry,
+  hasDueCalls: false,
+  resultForClient: (_call, result) => result,
+  // Without a machine, no update is a call.
+  complete: (entry, { items }) => ({ ...entry, operations: items as readonly Operation[] }),
   applied() {},
   skipped() {},
   review() {},

@@ -1,13 +1,13 @@
 // The built-in command with which an operator replaces or deletes one item.
 import { invalidArgument, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import type { Keys, Program } from "../program.ts";
-import { callOf, isCommand } from "./call.ts";
-import type { Update } from "../../store/entry.ts";
+import { callOf } from "./call.ts";
+import type { Invocation } from "../../store/operations.ts";
 
 export const REPAIR = ".repair";
 
-export function isRepair(update: Update): boolean {
-  return isCommand(update) && callOf(update).name === REPAIR;
+export function isRepair(call: Invocation): boolean {
+  return call.kind === "command" && callOf(call).name === REPAIR;
 }
 
 /** `expect` is the text that the item must have, or `null` if it must not exist. */

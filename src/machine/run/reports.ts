@@ -4,7 +4,7 @@ import type { CallParts } from "./call_parts.ts";
 import type { MachineNode } from "./runtime_node.ts";
 import type { Reports } from "./runtime.ts";
 import type { Rollout } from "../deploys/rollout.ts";
-import { bytesByToken } from "./commands/command_bytes.ts";
+import { bytesByToken } from "../../store/growth_by_token.ts";
 import { OVERLONG_ADVICE } from "../../store/refusals.ts";
 import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
 import { TIMERS } from "../program.ts";
@@ -77,13 +77,13 @@ export function machineReports(
       };
     },
     activity(isVisible, hasQuorum) {
-      const { env, state: { store, runner }, replication: { time } } = node;
+      const { env, state: { store, program }, replication: { time } } = node;
       // Without a quorum the cluster time stands still, but the timers are late all the same.
       const now = hasQuorum ? time.forQuery : env.wallNow?.() ?? time.forQuery;
       return {
         commands: scheduler.counts.report("commands", isVisible),
         queries: scheduler.counts.report("queries", isVisible),
-        ...timerActivity(store, now, runner.program, isVisible("queries", TIMERS)),
+        ...timerActivity(store, now, program, isVisible("queries", TIMERS)),
       };
     },
     takeCauseOf: (pausedMs) => timeLimit.takeCauseOf(pausedMs),

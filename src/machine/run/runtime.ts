@@ -4,12 +4,13 @@ import type { Activity, CallType } from "../../protocol/activity.ts";
 import type { Queries } from "./queries/queries.ts";
 import type { CommandRun, Overlong } from "../../protocol/messages.ts";
 import type { Diagnostic, FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import type { Selection } from "./commands/execution.ts";
+import type { CommandCall, OperationResult, Update } from "../../store/operations.ts";
+import type { Entry } from "../../store/entry.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import type { StatusResult } from "../../protocol/responses.ts";
 import type { Refusal } from "../../store/refusals.ts";
 import type { StoreUsage } from "../../protocol/status_reports.ts";
-import type { UpdateResult } from "../../store/session_records.ts";
 
 /** The timers that a runtime sets. Its node passes them back to it, and also the periodic `sync`. */
 export const MACHINE_TIMERS = [
@@ -32,21 +33,17 @@ export interface Runtime {
   /** `null` without a machine. */
   readonly queries: Queries | null;
 
-  /** Returns whether the update runs the user's code. */
-  isCommand(update: Update): boolean;
+  /** Whether timers or maintenance wait for an entry. `complete` adds them. */
+  readonly hasDueCalls: boolean;
+
   /** Returns whether this node would truncate the update's long argument when it puts the update in an entry. */
   cuts?(update: Update): boolean;
-  /** Returns the result of an applied update as its client gets it. */
-  resultForClient?(update: Update, result: string): string;
-  /** Makes sure that there is an entry to propose while timers or maintenance are due. `complete` adds them. */
-  addTo(entry: Entry | null): Entry | null;
-  /**
-   * Adds due timers and maintenance, and the outputs of commands, to this node's own entry. An adopted entry must not
-   * change.
-   */
-  complete(entry: Entry, maxBytes: number): Entry;
+  /** Returns the result of an applied command as its client gets it. */
+  resultForClient(call: CommandCall, result: string): string;
+  /** Runs the selected calls and those that are due, and returns this node's own entry with its operations. */
+  complete(entry: Entry, selection: Selection): Entry;
   /** Call this after each entry, before the next instance begins. */
-  applied(entry: Entry, results: readonly UpdateResult[]): void;
+  applied(entry: Entry, results: readonly OperationResult[]): void;
   /** Call this after a snapshot was installed. */
   skipped(): void;
   /** Call this at the start, and whenever the state has changed. */

@@ -3,12 +3,14 @@ import type { BaseOutbox } from "../../paxos/chain/outbox.ts";
 import type { BaseEnv, BaseSettings } from "../../paxos/chain/ports.ts";
 import type { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { Hello, PeerMessage } from "../../protocol/messages.ts";
-import type { ChainState } from "../../store/chain_state.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Update } from "../../store/operations.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
 import type { DerivedIndexes } from "../indexes/derived_indexes.ts";
 import type { Program } from "../program.ts";
 import type { CallGuard } from "./call_guard.ts";
+import type { MachineData } from "./machine_data.ts";
+import type { MachineState } from "./machine_state.ts";
 import type { MachineTimer } from "./runtime.ts";
 
 /** The options of a node that its runtime uses. */
@@ -87,11 +89,6 @@ export interface ClusterClock {
   checkLead(): void;
 }
 
-/** @internal */
-export interface FreeSpace {
-  refusalToSave(bytes: number): string | null;
-}
-
 interface Warning {
   readonly kind: "trouble";
   readonly text: string;
@@ -112,10 +109,10 @@ export interface RuntimeNode {
     send(to: string, message: PeerMessage, beforeSave?: boolean): void;
     put(warning: Warning): void;
   };
-  readonly links: { readonly entryBytes: number | null; mayPropose(update: Update, bytes: number): boolean } | null;
+  readonly links: { readonly entryBytes: number | null; readonly isReady: boolean } | null;
   readonly instanceNumber: number;
   readonly paxos: PaxosInstance<Entry>;
-  readonly state: ChainState;
+  readonly state: MachineState;
   readonly peers: readonly string[];
   readonly resendMs: number;
   readonly promisedEarlier: boolean;
@@ -146,7 +143,8 @@ export interface RuntimeNode {
  */
 export type MachineNode = RuntimeNode & {
   readonly state: {
-    readonly runner: { readonly program: Program };
+    readonly data: MachineData;
+    readonly program: Program;
     readonly dataVersion: DataVersion;
     readonly indexes: DerivedIndexes;
   };

@@ -1,5 +1,5 @@
 import { buildCallParts } from "./call_parts.ts";
-import type { FreeSpace, MachineNode, RuntimeNode } from "./runtime_node.ts";
+import type { MachineNode, RuntimeNode } from "./runtime_node.ts";
 import { MachineRuntime } from "./machine_runtime.ts";
 import { PLAIN_RUNTIME } from "./plain_runtime.ts";
 import { Rollout } from "../deploys/rollout.ts";
@@ -7,8 +7,8 @@ import type { Runtime } from "./runtime.ts";
 
 export type { RuntimeNode };
 
-export function createRuntime(node: RuntimeNode, room: FreeSpace): Runtime {
-  if (node.state.runner.program === null) return PLAIN_RUNTIME;
+export function createRuntime(node: RuntimeNode): Runtime {
+  if (node.state.program === null) return PLAIN_RUNTIME;
   const keyed = node as MachineNode;
-  return new MachineRuntime(keyed, buildCallParts(keyed, room), node.createPiece(Rollout, keyed));
+  return new MachineRuntime(keyed, buildCallParts(keyed), node.createPiece(Rollout, keyed));
 }

@@ -71,7 +71,7 @@ export class Scheduler implements Pacing {
 
   constructor(private readonly node: MachineNode) {
     this.usage = new TimeUsage(node);
-    this.counts = new CallCounts(node.state.runner.program.names);
+    this.counts = new CallCounts(node.state.program.names);
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Overlong, OverlongMessage, SlowRunMessage } from "../../protocol/messages.ts";
-import { type Call, MAINTENANCE_KEY } from "./call.ts";
-import { TIMER_PREFIX } from "../../store/machine_keys.ts";
+import type { Call } from "./call.ts";
+import { TIMER_PREFIX } from "../machine_keys.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { setBounded } from "../../common/bounded_map.ts";
 import { fnv1a } from "../../common/hash.ts";
@@ -52,7 +52,7 @@ export class TimeLimit {
   constructor(private readonly node: RuntimeNode) {}
 
   get #limitMs(): number {
-    return this.node.state.runner.timeLimitMs;
+    return this.node.state.program?.timeLimitMs ?? 0;
   }
 
   /**
@@ -172,10 +172,14 @@ export class TimeLimit {
     // the timeout does not count against it.
     if (index) return REFUSALS.unavailable(`the index ${index.name} is behind: try again later, and see paxos status`);
     const name = titleOf(call);
+    const { text } = REFUSALS.overlong(name, this.#limitMs);
+    // Maintenance is never suspended. `MigrationFailures` and `Maintenance` log the failure, and decide when to try
+    // again.
+    if (call.kind === "maintenance") return { code: "overlong", text };
     const isRetry = timer !== undefined && this.#overlong.has(timer);
     // `remember` ignores an ID that is still refused, so a timer's second try needs a new ID to count as a strike.
     const id = isRetry ? `${timer} again` : timer ?? this.#idOf(call);
-    const overlong = { id, name, text: REFUSALS.overlong(name, this.#limitMs).text };
+    const overlong = { id, name, text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
     tellPeers(this.node, { type: "overlong", instanceNumber: this.node.instanceNumber, overlong });
@@ -184,14 +188,11 @@ export class TimeLimit {
     // reservation, and the peers would start it too.
     const isDeferred = !isRetry && id.startsWith(TIMER_PREFIX) &&
       !this.isSuspended(call);
-    return { code: isDeferred ? "unavailable" : "overlong", text: overlong.text };
+    return { code: isDeferred ? "unavailable" : "overlong", text };
   }
 
   /** Logs an overlong call, and refuses it for a while. */
   remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
-    // Maintenance is never suspended. `MigrationFailures` and `Maintenance` log the failure, and decide when to try
-    // again.
-    if (id === MAINTENANCE_KEY) return;
     const known = this.#overlong.get(id);
     const last = this.#strikes.get(name);
     if (known !== undefined && nowMs < known.untilMs) return;

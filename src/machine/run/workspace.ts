@@ -1,11 +1,11 @@
 import { compareKeys, isBefore, isPlainKey } from "../../common/key_order.ts";
-import type { Write } from "../../store/entry.ts";
+import type { Write } from "../../store/operations.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../store/limits.ts";
 import { failureQuoting, machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { SortedMap } from "../../common/sorted_map.ts";
 import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys } from "../program.ts";
-import { LAYOUT_KEY } from "../../store/machine_keys.ts";
+import { LAYOUT_KEY } from "../machine_keys.ts";
 import type { ReadSet } from "./queries/read_set.ts";
 import { ALL_KEYS, IndexOverlay, type IndexSource } from "../indexes/layers.ts";
 import { EntryReader } from "../indexes/reader.ts";

@@ -9,7 +9,7 @@ import {
   queueOf,
   readAction,
 } from "../actions/rows.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import { dueKeys } from "../actions/worker_calls.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";

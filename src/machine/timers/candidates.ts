@@ -2,7 +2,7 @@
 import { endOfDue, KEPT_PREFIX } from "./timer_rows.ts";
 import { ACTION_PREFIX, idIn, QUEUE_PREFIX, queueOf } from "../actions/rows.ts";
 import type { Item, Keys } from "../program.ts";
-import { FAILED_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
 import { foldersIn } from "../run/key_counts.ts";

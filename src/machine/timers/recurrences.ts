@@ -3,8 +3,9 @@
 import { endOfPrefix } from "../../common/key_order.ts";
 import type { Keys, Periods } from "../program.ts";
 import { paddedTime, RECURRING_PREFIX, timeOf } from "./timer_rows.ts";
-import { TIMER_PREFIX } from "../../store/machine_keys.ts";
-import { type MaintenanceUpdate, maintenanceUpdate } from "../run/maintenance_updates.ts";
+import { TIMER_PREFIX } from "../machine_keys.ts";
+import type { MaintenanceCall } from "../../store/operations.ts";
+import { maintenanceCall } from "../run/maintenance_updates.ts";
 import { type Rows, Workspace } from "../run/workspace.ts";
 import { keyError } from "../../store/limits.ts";
 
@@ -66,11 +67,11 @@ function schedule(keys: Keys, name: string, everyMs: number, at: number): void {
   keys.set(RECURRING_PREFIX + name, id);
 }
 
-/** Returns the update that makes the stored recurrences match the declared ones; `null` if they do. */
-export function recurrenceUpdate(rows: Rows, periods: Periods = []): MaintenanceUpdate | null {
+/** Returns the call that makes the stored recurrences match the declared ones; `null` if they do. */
+export function recurrenceCall(rows: Rows, periods: Periods = []): MaintenanceCall | null {
   const trial = new Workspace(rows, true, Infinity);
   setRecurrences(trial, periods, 0);
-  return trial.writes.length === 0 ? null : maintenanceUpdate(".recurring", periods);
+  return trial.writes.length === 0 ? null : maintenanceCall(".recurring", periods);
 }
 
 /** About 31 years. The time of the next run must fit in the ID of a timer. */

@@ -1,6 +1,6 @@
 import type { MachineNode } from "../run/runtime_node.ts";
 import { ALL_TIMERS } from "./timer_rows.ts";
-import { MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { commandOf } from "./timer_queue.ts";
 import { isRecurrenceKey } from "./recurrences.ts";
 import { stepsAhead } from "../deploys/layout.ts";
@@ -52,7 +52,7 @@ export class TimerAudit {
 
   /** Call this periodically. */
   advance(isMixed: boolean): void {
-    const { env, state: { store, runner: { program }, dataVersion: data } } = this.node;
+    const { env, state: { store, program, dataVersion: data } } = this.node;
     if (isMixed !== this.#wasMixed || data !== this.#data) [this.#nextPassAtMs, this.#pauseMs] = [-Infinity, PAUSE_MS];
     [this.#wasMixed, this.#data] = [isMixed, data];
     if (data.isRestoring || env.now() < this.#nextPassAtMs) return;
@@ -78,7 +78,7 @@ export class TimerAudit {
       const call = isAction ? parseAction("", value)?.call : undefined;
       const canRun = isAction ? call && actions.canRun(call, deploy, steps) : calls.canRunTimer(value, deploy, steps);
       if (canRun !== false || isRecurrenceKey(key)) continue;
-      const name = call?.[0] ?? commandOf({ value });
+      const name = call?.[0] ?? commandOf(value);
       // While the members' files differ, a name that first appears in a later pass is not reported. It may be a new
       // command in a peer's file, which is about to replace this node's.
       const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";

@@ -5,7 +5,7 @@ import type { Item, Keys, Program } from "../program.ts";
 import { candidates } from "./candidates.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
 import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX, pageOf, timeOf, withoutVersion, withVersion } from "./timer_rows.ts";
-import { FAILED_PREFIX, LAYOUT_KEY, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, TIMER_PREFIX } from "../machine_keys.ts";
 import { parseLayout } from "../deploys/layout.ts";
 import { stateVersion } from "./timer_versions.ts";
 import { type Action, ACTION_PREFIX, isRunning, parseAction, readAction } from "../actions/rows.ts";

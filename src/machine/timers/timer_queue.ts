@@ -1,9 +1,8 @@
 // Finds the due timers that can run. Those that cannot are set aside by command, and a cursor moves past them, so their
 // number does not slow down the search. This state is only a cache of the rows, which a restarted node rebuilds.
-import type { Update } from "../../store/entry.ts";
-import { timeOf, timersIn, timerUpdate } from "./timer_rows.ts";
-import { TIMER_PREFIX } from "../../store/machine_keys.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import type { DueTimer } from "../../store/operations.ts";
+import { dueTimer, timeOf, timersIn } from "./timer_rows.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import type { Row } from "../../store/steps.ts";
 import type { TimeLimit } from "../run/time_limit.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -53,11 +52,11 @@ export class TimerQueue {
    * Yields the timers to run now. A timer that finds no room in the store ends its entry. So that deferred timers do
    * not starve the others, they go last if the previous timer was deferred.
    */
-  *due(now: number): Generator<Update, void> {
+  *due(now: number): Generator<DueTimer, void> {
     const { contents } = this.node.state.store;
     // A state transfer replaces `contents`. The new ones lack the hook, and may have timers behind the cursor.
-    if (contents.onTimerAdded !== this.#rewindFor) this.#cursor = TIMER_PREFIX;
-    contents.onTimerAdded = this.#rewindFor;
+    if (!contents.rowListeners.has(this.#rewindFor)) this.#cursor = TIMER_PREFIX;
+    contents.rowListeners.add(this.#rewindFor);
     this.#prune();
     if (!this.#hasJustFailed) yield* this.#deferred(now);
     for (const [name, { untried }] of this.#aside) {
@@ -68,26 +67,26 @@ export class TimerQueue {
   }
 
   /** Returns the timers before the first whose command has an obstacle. */
-  leadingRunnable(timers: readonly Update[]): readonly Update[] {
+  leadingRunnable(timers: readonly DueTimer[]): readonly DueTimer[] {
     const names = timers.map((timer) => callOf(timer).name);
     const blocked = [...new Set(names)].find((name) => this.#obstacleOf(name) !== null);
     return blocked === undefined ? timers : timers.slice(0, names.indexOf(blocked));
   }
 
-  *#search(now: number): Generator<Update, void> {
+  *#search(now: number): Generator<DueTimer, void> {
     const obstacles = new Map<string, Obstacle | null>();
     let isAtCursor = true;
     let skipped = 0;
-    for (const [at, update] of timersIn(this.node.state.store.rows, this.#cursor)) {
+    for (const [at, timer] of timersIn(this.node.state.store.rows, this.#cursor)) {
       this.searchAt = at;
       if (at > now || skipped === MAX_SKIPPED) return;
-      const key = update.timer!;
-      const name = commandOf(update);
+      const key = timer.key;
+      const name = commandOf(timer.text);
       const aside = this.#aside.get(name);
       if (!obstacles.has(name)) obstacles.set(name, this.#obstacleOf(name));
       if (obstacles.get(name) === null && !aside?.untried.has(key)) {
         isAtCursor = false;
-        yield update;
+        yield timer;
         continue;
       }
       if (!aside?.failed.has(key)) this.#asideOf(name).untried.add(key);
@@ -97,7 +96,7 @@ export class TimerQueue {
     this.searchAt = Infinity;
   }
 
-  *#deferred(now: number): Generator<Update, void> {
+  *#deferred(now: number): Generator<DueTimer, void> {
     for (const [name, { untried, failed, reason }] of this.#aside) {
       if (this.#obstacleOf(name) !== reason) continue;
       if (this.node.env.now() >= this.retryAtMs) yield* this.#read(name, failed);
@@ -105,14 +104,14 @@ export class TimerQueue {
     }
   }
 
-  *#read(name: string, keys: Set<string>, now = Infinity): Generator<Update, void> {
+  *#read(name: string, keys: Set<string>, now = Infinity): Generator<DueTimer, void> {
     for (const key of keys) {
       const row = this.node.state.store.rows.get(key);
-      const update = row && timerUpdate(key, row[1]);
+      const timer = row && dueTimer(key, row[1]);
       // `.timers.retry` may have given the timer another command.
-      if (update === undefined || commandOf(update) !== name) keys.delete(key);
+      if (timer === undefined || commandOf(timer.text) !== name) keys.delete(key);
       // The timer was due when it was set aside, but this node's estimate of the cluster time can go back.
-      else if (timeOf(key.slice(TIMER_PREFIX.length)) <= now) yield update;
+      else if (timeOf(key.slice(TIMER_PREFIX.length)) <= now) yield timer;
     }
   }
 
@@ -124,7 +123,7 @@ export class TimerQueue {
   }
 
   #obstacleOf(name: string): Obstacle | null {
-    if (!this.node.state.runner.program.hasCommand(name)) return "missing";
+    if (!this.node.state.program.hasCommand(name)) return "missing";
     if (this.timeLimit.isSuspended(new Call("timer", JSON.stringify([name])))) return "suspended";
     const aside = this.#aside.get(name);
     return aside?.failed.size ? aside.reason : null;
@@ -136,19 +135,19 @@ export class TimerQueue {
   }
 
   /** Moves the cursor back if a timer is added behind it, as by a slow command, `.timers.retry` or a restore. */
-  readonly #rewindFor = ([key, value]: Row): void => {
-    if (key > this.#cursor || key === TIMER_PREFIX) return;
-    const aside = this.#aside.get(commandOf({ value }));
+  readonly #rewindFor = ([key, value]: Row, sign: number): void => {
+    // Every item shares the start of the prefix, which makes comparing them slow.
+    if (sign < 0 || key[MACHINE_PREFIX.length] !== "." || key > this.#cursor || key <= TIMER_PREFIX) return;
+    const aside = this.#aside.get(commandOf(value));
     if (!aside?.untried.has(key) && !aside?.failed.has(key)) this.#cursor = key.slice(0, -1);
   };
 
-  /** Records the result of a timer. Returns whether it must be tried again. */
-  settle({ update, applied, code }: UpdateResult): boolean {
+  /** Records the result of a timer, with the code of its refusal. Returns whether it must be tried again. */
+  settle({ key, text }: DueTimer, code: string | null): boolean {
     const { env, state: { store } } = this.node;
-    const key = update.timer!;
-    this.#hasJustFailed = !applied && store.rows.get(key) !== undefined;
+    this.#hasJustFailed = code !== null && store.rows.get(key) !== undefined;
     if (!this.#hasJustFailed) return false;
-    const name = commandOf(update);
+    const name = commandOf(text);
     const aside = this.#asideOf(name);
     const isRetry = aside.failed.delete(key);
     aside.untried.delete(key);
@@ -166,7 +165,7 @@ export class TimerQueue {
 }
 
 /** Returns the name of a timer's command. It is empty if a restore has written a value that is no call. */
-export function commandOf({ value }: Pick<Update, "value">): string {
-  const { form, name } = new Call("timer", value!);
+export function commandOf(text: string): string {
+  const { form, name } = new Call("timer", text);
   return form === "bare" || form === "list" ? "" : name;
 }

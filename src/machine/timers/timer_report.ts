@@ -3,7 +3,7 @@
 import type { Store } from "../../store/store.ts";
 import { type Activity, type Backlog, type Backlogs, withoutNames } from "../../protocol/activity.ts";
 import { DROPPED_KEY, droppedIn, KEPT_PREFIX } from "./timer_rows.ts";
-import { FAILED_PREFIX } from "../../store/machine_keys.ts";
+import { FAILED_PREFIX } from "../machine_keys.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import type { TimerReport } from "../../protocol/responses.ts";
 import { timerOf } from "./timer_calls.ts";

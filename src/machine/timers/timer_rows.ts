@@ -1,14 +1,10 @@
 // A timer is an item of a machine, so logs, transfers and backups carry it. Its value is the command, and its ID
 // starts with its time.
-import type { Update, Write } from "../../store/entry.ts";
+import type { DueTimer, Write } from "../../store/operations.ts";
 import { fromJson, tryParse } from "../../common/json.ts";
-import type { Item, Keys } from "../program.ts";
-import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import type { Item } from "../program.ts";
+import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import type { Rows } from "../run/workspace.ts";
-import { timerKeyOf } from "../run/maintenance_updates.ts";
-import { MAX_KEYS } from "../../store/limits.ts";
-import type { Contents } from "../../store/rows/contents.ts";
-import type { Reclaimable, StoreLimits } from "../../store/writer.ts";
 
 /** The failed timers that were to record the results of actions. */
 export const KEPT_PREFIX = `${MACHINE_PREFIX}.timers_kept/`;
@@ -56,12 +52,6 @@ export function failedKeyOf(id: string): string {
   return (actionOfResult(id) === null ? FAILED_PREFIX : KEPT_PREFIX) + id;
 }
 
-/** Returns whether the update is a timer that has run, or was cancelled. */
-export function hasEnded(rows: Rows, update: Update): boolean {
-  const key = timerKeyOf(update);
-  return key !== undefined && rows.get(key) === undefined;
-}
-
 /** Yields as many rows as one built-in call handles. */
 export function* pageOf<Row extends Item>(rows: Iterable<Row>): Generator<Row, void> {
   let length = 0;
@@ -72,17 +62,16 @@ export function* pageOf<Row extends Item>(rows: Iterable<Row>): Generator<Row, v
   }
 }
 
-/** Returns the update that runs a timer. */
-export function timerUpdate(key: string, value: string): Update {
-  return { value, session: [0, "", 0], timer: key };
+export function dueTimer(key: string, text: string): DueTimer {
+  return { kind: "timer", key, text };
 }
 
-/** Yields the timers after a key, earliest first, each as the update that runs it. */
-export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<readonly [at: number, Update], void> {
+/** Yields the timers after a key, earliest first. */
+export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<readonly [at: number, DueTimer], void> {
   for (const [key, value] of rows.from(`${after}\0`)) {
     if (!key.startsWith(TIMER_PREFIX)) return;
     const at = timeOf(key.slice(TIMER_PREFIX.length));
-    yield [at, timerUpdate(key, value)];
+    yield [at, dueTimer(key, value)];
   }
 }
 
@@ -116,17 +105,4 @@ export function failedRow([key, call]: Item, now: number, error: string): Write 
 /** Reads the value of `DROPPED_KEY`. A restore can write any text there. */
 export function droppedIn(value: string | null | undefined): number {
   return /^\d{1,15}$/.test(value ?? "") ? Number(value) : 0;
-}
-
-/** Returns the write that counts a dropped row. Only `usesOldRules` needs it. */
-export function countDropped(keys: Keys): Write {
-  return [DROPPED_KEY, String(droppedIn(keys.get(DROPPED_KEY)) + 1)];
-}
-
-/** Returns how much of the space of failed timers counts as free with `usesOldRules`. */
-export function reclaimableIn({ failedTimers }: Contents, { quota }: StoreLimits): Reclaimable {
-  return {
-    bytes: Math.min(failedTimers.bytes, Math.floor(quota / 10)),
-    keys: Math.min(failedTimers.count, Math.floor(MAX_KEYS / 10)),
-  };
 }

@@ -8,7 +8,7 @@ import { parseLayout, RECORDED_VERSIONS, versionIn } from "../deploys/layout.ts"
 import type { DeclaredModel, DeclaredStep } from "../migrations/data_model.ts";
 import { invalidArgument } from "../../store/refusals.ts";
 import { revisionOf, type Row } from "../../store/steps.ts";
-import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { withCall, withVersion } from "./timer_rows.ts";
 
 /** Returns the record with which a file takes over the timers of a version. */

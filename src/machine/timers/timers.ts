@@ -1,6 +1,6 @@
 import { paddedTime, TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import type { DeployRecord, Keys } from "../program.ts";
-import { TIMER_PREFIX } from "../../store/machine_keys.ts";
+import { TIMER_PREFIX } from "../machine_keys.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import { revisionAt } from "../../store/steps.ts";
@@ -76,7 +76,7 @@ export function timersOf(
 export function timerCall(name: string, argument: unknown, commands: readonly string[], version?: number): string {
   const value = toJson(argument === undefined ? [name] : [name, argument]);
   try {
-    parseCommands({ value }, commands);
+    parseCommands(value, commands);
   } catch (error) {
     // The machine's code has built this call, so the error is the machine's, and not the client's.
     const failure = failureQuoting((error as Error).message, (why) => `the call of a timer is invalid: ${why}`);

@@ -3,7 +3,7 @@ import { createRuntime } from "../../machine/run/runtimes.ts";
 import type { Timers } from "../context.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import type { OperationResult } from "../../store/operations.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { Health } from "../status/health.ts";
 import { Progress } from "../status/progress.ts";
@@ -50,7 +50,7 @@ export class Execution {
   };
 
   constructor(readonly node: ServingNode) {
-    this.runtime = createRuntime(node, node.replication.room);
+    this.runtime = createRuntime(node);
     this.writes = node.createPiece(Writes, node);
     this.reads = node.createPiece(ReadBarrier, node);
     this.watchers = node.createPiece(Watchers, node);
@@ -108,7 +108,7 @@ export class Execution {
   }
 
   /** Notifies the handlers that an instance was applied. */
-  applied(results: readonly UpdateResult[]): void {
+  applied(results: readonly OperationResult[]): void {
     this.watchers.applied();
     const { size } = this.node.replication.proposals;
     this.writes.applied(results);

@@ -23,10 +23,10 @@
 // - Service time never runs faster than this node's clock.
 import type { TimerName } from "../outbox.ts";
 import { isKeyChange } from "../../store/rows/changes.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { EntryDraft } from "../../store/entry.ts";
 import type { History } from "../../store/rows/history.ts";
 import type { StoredLease } from "../../store/store.ts";
-import { isInstanceFull } from "../../store/transactions.ts";
+import { isInstanceFull } from "../../store/apply.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { Countdowns } from "./countdowns.ts";
 
@@ -226,7 +226,7 @@ export class LeaseExpiry {
   }
 
   /** Adds the overdue leases and the new reading of the lease clock to an entry. */
-  addTo(entry: Entry | null): Entry | null {
+  addTo(entry: EntryDraft | null): EntryDraft | null {
     if (this.#countdowns.size === 0) return entry;
     const nowMs = this.#serviceMs;
     const isOutage = this.#gapMs > this.maxGapMs;

@@ -1,9 +1,9 @@
 // What flow control needs to know about the messages of a node: how to replace their large parts with references to
 // updates that the receiver has, how to fill those in again, and which messages repeat each other.
-import type { Update } from "../../store/entry.ts";
+import type { Operation, Update } from "../../store/operations.ts";
 import { MAX_DATAGRAM_BYTES } from "../../store/limits.ts";
 import { updateBytes } from "../../store/sizes.ts";
-import type { LargeUpdates } from "./large_updates.ts";
+import { type LargeUpdates, updateIn } from "./large_updates.ts";
 import type { StreamKind } from "../../protocol/chunks.ts";
 import type { HelloMessage, PeerMessage, Slice } from "../../protocol/messages.ts";
 
@@ -22,13 +22,22 @@ type ValueReference = readonly [id: string, step: number];
 export function abridge(message: PeerMessage, large: LargeUpdates, has: readonly string[]): unknown {
   const path = pathIn(message);
   if (path.at(-1) === "changes") return has.length === 0 ? message : abridgeChanges(message, large, has);
-  return mapList<Update>(message, path, (updates) => {
+  return mapList<Operation | Update>(message, path, (items) => {
+    const only = items.length === 1 && message.type !== "forward" ? updateIn(items[0]!) : undefined;
     // An update that was accepted before a restart has no ID yet.
-    if (updates.length === 1 && message.type !== "forward" && large.of(updates[0]!) === undefined) {
-      const bytes = updateBytes(updates[0]!);
-      if (bytes > MAX_DATAGRAM_BYTES) large.intern(updates[0]!, bytes);
+    if (only !== undefined && large.of(only) === undefined) {
+      const bytes = updateBytes(only);
+      if (bytes > MAX_DATAGRAM_BYTES) large.intern(only, bytes);
     }
-    return updates.some((update) => large.of(update)) ? updates.map((update) => large.idOf(update) ?? update) : updates;
+    const idOf = (item: Operation | Update): string | undefined => {
+      const update = updateIn(item);
+      return update && large.idOf(update);
+    };
+    if (!items.some(idOf)) return items;
+    return items.map((item) => {
+      const id = idOf(item);
+      return id === undefined ? item : item.kind === "commit" ? { ...item, call: id } : id;
+    });
   });
 }
 
@@ -36,7 +45,7 @@ function abridgeChanges(message: PeerMessage, large: LargeUpdates, has: readonly
   const references = new Map<unknown, ValueReference>();
   for (const id of has) {
     const update = large.withId(id)?.update;
-    for (let step = 0; step < (update?.steps?.length ?? 1); step++) {
+    for (let step = 0; step < (update?.kind === "transaction" ? update.steps.length : 1); step++) {
       const value = valueOf(update, step);
       if (typeof value === "string" && value.length >= MIN_VALUE_UNITS) references.set(value, [id, step]);
     }
@@ -59,11 +68,16 @@ export function expand(content: unknown, large: LargeUpdates): { message: unknow
   const path = pathIn(content);
   const isReference = (value: unknown): value is ValueReference =>
     Array.isArray(value) && typeof value[0] === "string" && typeof value[1] === "number";
+  const idIn = (item: unknown): unknown => typeof item === "string" ? item : Object(item).call;
+  const expandItem = (item: unknown): unknown[] => {
+    const id = idIn(item);
+    if (typeof id !== "string") return [item];
+    const update = find(id);
+    return update === undefined ? [] : [id === item ? update : { ...Object(item), call: update }];
+  };
   // An entry without IDs stays the same object, and so keeps its text.
-  const expandUpdates = (updates: unknown[]): unknown[] =>
-    updates.some((one) => typeof one === "string")
-      ? updates.flatMap((one) => typeof one === "string" ? find(one) ?? [] : [one])
-      : updates;
+  const expandUpdates = (items: unknown[]): unknown[] =>
+    items.some((item) => typeof idIn(item) === "string") ? items.flatMap(expandItem) : items;
   const message = path.at(-1) === "changes"
     ? mapValues(content, (value) => isReference(value) ? valueOf(find(value[0]), value[1]) ?? null : value)
     : mapList(content, path, expandUpdates);
@@ -71,14 +85,14 @@ export function expand(content: unknown, large: LargeUpdates): { message: unknow
 }
 
 function valueOf(update: Update | undefined, step: number): unknown {
-  return Object(update?.steps === undefined ? update : update.steps[step]).value;
+  return Object(update?.kind === "transaction" ? update.steps[step] : update).value;
 }
 
 /** Returns where a message, which may be unvalidated, can have updates or changes. */
 function pathIn(message: unknown): readonly string[] {
   const { type } = Object(message) as { type?: unknown };
-  if (type === "accept") return ["value", "updates"];
-  if (type === "promise") return ["acceptedValue", "updates"];
+  if (type === "accept") return ["value", "operations"];
+  if (type === "promise") return ["acceptedValue", "operations"];
   return type === "snapshot" || type === "slice" ? ["slice", "changes"] : ["updates"];
 }
 

@@ -27,9 +27,9 @@ import type { Links } from "../replication/links.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { type Ack, type Chunk, type FlowMessage, isFlowMessage, type StreamKind } from "../../protocol/chunks.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import type { Update } from "../../store/entry.ts";
+import type { Update } from "../../store/operations.ts";
 import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS, SMALL_BYTES } from "../../store/limits.ts";
-import { update as updateShape } from "../../protocol/wire/entry_shapes.ts";
+import { update as validUpdate } from "../../protocol/wire/entry_shapes.ts";
 import { peerMessage } from "../../protocol/wire/peer_shapes.ts";
 import { abridge, classify, expand, reportsFlowControl } from "./abridgment.ts";
 import { LargeUpdates } from "./large_updates.ts";
@@ -56,8 +56,6 @@ const MAX_CONGESTION_MS = 800;
 
 /** The frequent messages that always fit in a packet. */
 const ALWAYS_SMALL = new Set<PeerMessage["type"]>(["accepted", "sync", "position_request", "position"]);
-
-const validUpdate = updateShape("keep");
 
 export interface FlowHost {
   /** Returns the size of a message on the wire, in bytes. */
@@ -125,8 +123,12 @@ export class FlowControl implements Links {
     return this.node.peers.filter((name) => this.#links.get(name)?.isSilent && this.#links.get(name)!.isActive);
   }
 
+  get isReady(): boolean {
+    return this.#outputsAtMs === null;
+  }
+
   mayPropose(update: Update, bytes: number): boolean {
-    if (this.#outputsAtMs !== null) return false;
+    if (!this.isReady) return false;
     if (bytes <= SMALL_BYTES) return true;
     // The leader runs the command itself, so no peer needs its argument.
     if (this.node.promisedEarlier && this.node.execution.runtime.cuts?.(update)) return true;

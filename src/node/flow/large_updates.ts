@@ -24,7 +24,7 @@
 import type { ReplicatedValue } from "../replicated_value.ts";
 import { randomId } from "../membership/storage_id.ts";
 import { MAX_NAMED } from "../../store/limits.ts";
-import type { Update } from "../../store/entry.ts";
+import type { Operation, Update } from "../../store/operations.ts";
 import type { Link } from "./link.ts";
 import { type Swap, toStreamText } from "./stream_text.ts";
 
@@ -65,6 +65,12 @@ export interface LargeUpdate {
   sinceMs: number;
   /** How long this node took to send it to a majority. */
   tookMs?: number | undefined;
+}
+
+/** Returns the update that an operation contains or is, if any. */
+export function updateIn(item: Operation | Update): Update | undefined {
+  const made = item.kind === "commit" ? item.call : item;
+  return made.kind === "rejection" || made.kind === "timer" || made.kind === "maintenance" ? undefined : made;
 }
 
 /** The large updates that this node has, and the progress of sending them. */
@@ -198,8 +204,9 @@ export class LargeUpdates {
     const { env, paxos: { acceptor, proposer }, replication: { proposals } } = this.node;
     const needed = new Set([
       ...proposals.all.map(({ update }) => update),
-      ...acceptor.acceptedValue?.updates ?? [],
-      ...proposer.accept?.value.updates ?? [],
+      ...[...acceptor.acceptedValue?.operations ?? [], ...proposer.accept?.value.operations ?? []].flatMap((
+        operation,
+      ) => updateIn(operation) ?? []),
     ].map((update) => this.of(update)?.id));
     for (const link of this.links.values()) link.cancel(({ id, kind }) => kind === "update" && !needed.has(id));
     const keptBytes = { open: 0, applied: 0 };

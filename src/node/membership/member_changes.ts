@@ -1,5 +1,5 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { EntryDraft } from "../../store/entry.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { Poll, Polls } from "./polls.ts";
 import type { MemberChange } from "../../store/members.ts";
@@ -117,7 +117,7 @@ export class MemberChanges {
   }
 
   /** Adds one safe change to the entry. Two might be safe each, but not together. */
-  addTo(entry: Entry | null): Entry | null {
+  addTo(entry: EntryDraft | null): EntryDraft | null {
     if (this.#waiting.size === 0) return entry;
     const change = this.#nextChange();
     return change === undefined ? entry : { ...entry, members: [...entry?.members ?? [], change] };

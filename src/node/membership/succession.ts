@@ -86,7 +86,7 @@ export class Succession {
     const { name, peers, instanceNumber, paxos: { acceptor }, state: { clusterId } } = this.node;
     const recoveredAt = instanceOf(predecessors, clusterId);
     if (recoveredAt !== undefined) {
-      const reached = instanceNumber + Number(acceptor.acceptedValue?.updates !== undefined);
+      const reached = instanceNumber + Number(acceptor.acceptedValue?.operations !== undefined);
       return `node ${name} stops, because its cluster was replaced by a recovery, and node ${from} is in the new one; ` +
         (reached > recoveredAt
           ? newerCopy(name, reached, recoveredAt).text

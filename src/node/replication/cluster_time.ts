@@ -1,5 +1,4 @@
 import { AHEAD_RATE, timeAheadNotice } from "../../protocol/diagnostic.ts";
-import type { Entry } from "../../store/entry.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
 import type { Context } from "../context.ts";
 
@@ -23,19 +22,17 @@ export class ClusterTime {
 
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** Timestamps an entry that has updates, if there is a state machine. */
-  addTo(entry: Entry | null): Entry | null {
-    const { hasMachine, now: last } = this.node.state;
-    if (entry?.updates === undefined || !hasMachine) return entry;
+  /** Returns the timestamp for an entry; `null` if it is unknown until the members' heartbeats have arrived. */
+  forEntry(): number | null {
     const now = this.#estimate();
-    if (now !== null) return now <= last ? entry : { ...entry, now };
-    const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
-    if (!env.wallNow || members.hasQuorum((name) => name === self || this.heartbeats.of(name) !== null)) return entry;
-    // After an outage, votes can arrive long before heartbeats. The updates stay pending, or they would run at the time
-    // of the last write.
+    if (now !== null) return now;
+    const { name: self, env, peers, instanceNumber, state } = this.node;
+    const isHeard = (name: string): boolean => name === self || this.heartbeats.of(name) !== null;
+    if (!env.wallNow || state.members.hasQuorum(isHeard)) return state.now;
+    // After an outage, votes can arrive long before heartbeats.
     if (this.#askedInInstance !== instanceNumber) peers.forEach((name) => this.heartbeats.ask(name));
     this.#askedInInstance = instanceNumber;
-    return { ...entry, updates: [] };
+    return null;
   }
 
   /** The time that a query sees. It advances even without writes. */

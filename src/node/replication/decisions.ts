@@ -1,9 +1,9 @@
 import { type ProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Chosen } from "../../paxos/instance/instance.ts";
 import type { Decision, PromiseRecord } from "../../protocol/status_reports.ts";
-import { describeEntry, type Entry } from "../../store/entry.ts";
-import { describeApplied } from "../../store/entry_text.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import { describeApplied, describeEntry } from "../../store/entry_text.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { OperationResult } from "../../store/operations.ts";
 import type { Context } from "../context.ts";
 import { entryJson } from "../../protocol/wire/datagram.ts";
 
@@ -29,7 +29,7 @@ interface Kept {
   readonly proposalId: ProposalId;
   readonly acceptedBy: readonly string[];
   readonly promises: Promises;
-  content: Texts | { readonly entry: Entry; readonly results: readonly UpdateResult[] };
+  content: Texts | { readonly entry: Entry; readonly results: readonly OperationResult[] };
 }
 
 /** Remembers how the last instances were decided, for `paxos explain`. */
@@ -85,14 +85,14 @@ export class Decisions {
   }
 
   /** Adds the results to the record of the current instance. They show which updates had no effect. */
-  applied(entry: Entry, results: readonly UpdateResult[]): void {
+  applied(entry: Entry, results: readonly OperationResult[]): void {
     const kept = this.#find(this.node.instanceNumber);
     if (kept === undefined) return;
     kept.content = entryJson(entry).length > MAX_KEPT_LENGTH ? textsOf(entry, results) : { entry, results };
   }
 }
 
-function textsOf(entry: Entry, results: readonly UpdateResult[]): Texts {
+function textsOf(entry: Entry, results: readonly OperationResult[]): Texts {
   const text = describe(entry);
   const description = describeApplied(entry, results, MAX_TEXT);
   return description === text ? { text } : { text, description };
@@ -100,13 +100,16 @@ function textsOf(entry: Entry, results: readonly UpdateResult[]): Texts {
 
 /** Describes the entry without building a long text first. */
 function describe(entry: Entry): string {
-  const { updates = [] } = entry;
+  const { operations = [] } = entry;
   let count = 0;
-  for (let length = 0; count < Math.min(updates.length, MAX_UPDATES) && length <= MAX_TEXT; count++) {
-    length += updates[count]!.value?.length ?? 0;
+  for (let length = 0; count < Math.min(operations.length, MAX_UPDATES) && length <= MAX_TEXT; count++) {
+    const operation = operations[count]!;
+    const item = operation.kind === "commit" ? operation.call : operation;
+    length += ("text" in item ? item.text : "value" in item ? item.value : null)?.length ?? 0;
   }
-  const text = describeEntry(count === updates.length ? entry : { ...entry, updates: updates.slice(0, count) });
-  if (text.length <= MAX_TEXT && count === updates.length) return text;
+  const isWhole = count === operations.length;
+  const text = describeEntry(isWhole ? entry : { ...entry, operations: operations.slice(0, count) });
+  if (text.length <= MAX_TEXT && isWhole) return text;
   // A slice would keep the whole text in memory, and `join` copies it.
   return [text.slice(0, MAX_TEXT).toWellFormed(), "..."].join("");
 }

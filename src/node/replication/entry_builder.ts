@@ -1,5 +1,5 @@
-import type { Runtime } from "../../machine/run/runtime.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { Draft } from "../../common/draft.ts";
+import type { Entry, EntryDraft } from "../../store/entry.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 import type { Context } from "../context.ts";
 import type { MemberChanges } from "../membership/member_changes.ts";
@@ -19,31 +19,42 @@ export interface Sources extends Context {
     readonly idleSessions: IdleSessions;
     readonly time: ClusterTime;
   };
-  readonly execution: { readonly runtime: Runtime; readonly leaseExpiry: { addTo(entry: Entry | null): Entry | null } };
+  readonly execution: Context["execution"] & {
+    readonly leaseExpiry: { addTo(draft: EntryDraft | null): EntryDraft | null };
+  };
 }
 
-/** Builds the entries that this node proposes. */
+/**
+ * Builds the entries that this node proposes, in two stages. A draft says what is waiting. It is cheap, because
+ * strategies ask for it often, and may forward its updates instead. Only a draft that goes into an accept is completed.
+ */
 export class EntryBuilder {
   constructor(private readonly node: Sources) {}
 
-  /** Returns the next entry to propose; `null` if nothing is pending. */
-  next(): Entry | null {
-    const { node } = this;
-    let entry = node.replication.proposals.nextEntry(node.state.members, node.replication.entrySize.maxBytes);
-    entry = node.membership.memberChanges.addTo(entry);
-    entry = node.execution.runtime.addTo(entry);
-    // After the runtime: a shortage limits its commands too, and is stated only in an entry with `updates`.
-    entry = node.replication.room.screen(entry);
-    // A skip displaces all of the above. What follows may travel with it.
-    entry = node.replication.instanceSkip.replace(entry);
-    entry = node.replication.idleSessions.addTo(entry);
-    if (entry !== null && node.state.usesOldRules) entry = { ...entry, version: PROTOCOL_VERSION };
-    return node.execution.leaseExpiry.addTo(node.replication.time.addTo(entry));
+  /** Returns the draft of the next entry; `null` if nothing is pending. */
+  next(): EntryDraft | null {
+    const { instanceNumber, state, membership, replication, execution: { runtime, leaseExpiry } } = this.node;
+    // A skip travels without updates, because clients see it as a gap in the history.
+    const skipTo = replication.instanceSkip.target;
+    if (skipTo > instanceNumber) return leaseExpiry.addTo({ skipTo });
+    let draft = replication.proposals.nextEntry(state.members, replication.entrySize.maxBytes);
+    if (draft?.updates === undefined && runtime.hasDueCalls) draft = { ...draft, updates: [] };
+    return leaseExpiry.addTo(membership.memberChanges.addTo(draft));
   }
 
-  /** Checks this node's own entry, and runs its commands. */
-  complete(entry: Entry): Entry {
-    const { replication: { proposals, entrySize }, execution: { runtime } } = this.node;
-    return runtime.complete(proposals.recheck(entry), entrySize.maxBytes);
+  /** Turns the updates of this node's draft into operations, for the state of the current instance. */
+  complete({ updates, ...rest }: EntryDraft): Entry {
+    const { state, replication: { proposals, entrySize, idleSessions, room, time }, execution: { runtime } } =
+      this.node;
+    const entry: Draft<Entry> = rest;
+    if (state.awaitsUpgrade) entry.version = PROTOCOL_VERSION;
+    if (updates === undefined) return entry;
+    const idleUpTo = idleSessions.cutoff();
+    if (idleUpTo !== null) entry.idleUpTo = idleUpTo;
+    const now = state.hasMachine ? time.forEntry() : state.now;
+    if (now !== null && now > state.now) entry.now = now;
+    // Without the time, the updates stay pending, or they would run at the time of the last write.
+    const selected = now === null ? [] : proposals.recheck(updates);
+    return runtime.complete(entry, room.select(selected, entrySize.maxBytes));
   }
 }

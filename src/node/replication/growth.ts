@@ -1,4 +1,5 @@
-import type { Update } from "../../store/entry.ts";
+import type { Update } from "../../store/operations.ts";
+import { stepsOf } from "./conflicts.ts";
 import { jsonBytes } from "../../store/limits.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import type { Contents } from "../../store/rows/contents.ts";
@@ -33,10 +34,12 @@ export class Growth {
     this.#scale = isMemory ? inMemory : storedBytes;
   }
 
-  /** Assumes that the conditions hold. */
-  of({ key = "", value, steps }: Update): Prediction {
+  /** Assumes that the conditions hold, and that a call adds nothing. */
+  of(update: Update): Prediction {
     const { rows } = this.contents;
-    const all: readonly Step[] = steps ?? (value === null ? [] : [{ op: "set", key, value }]);
+    const all: readonly Step[] = update.kind === "put" && update.value !== null
+      ? [{ op: "set", key: update.key, value: update.value }]
+      : stepsOf(update);
     const written = new Map<string, string | undefined>();
     let weight = 0;
     let addsKeys = false;

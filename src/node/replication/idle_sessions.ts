@@ -1,4 +1,3 @@
-import type { Entry } from "../../store/entry.ts";
 import type { Context } from "../context.ts";
 
 /** How long a session stays active after its last use. */
@@ -42,15 +41,15 @@ export class IdleSessions {
     return sessions.fullness < 1 || sessions.canForget(this.#idleUpTo());
   }
 
-  /** Adds the eviction cutoff to an entry with updates, if the table exceeds its base size. */
-  addTo(entry: Entry | null): Entry | null {
+  /** Returns `Entry.idleUpTo`; `null` unless the table exceeds its base size, and has sessions to evict. */
+  cutoff(): number | null {
     const { state: { sessions }, replication: { proposals } } = this.node;
-    if (entry?.updates === undefined || !sessions.canForget(Infinity)) return entry;
+    if (!sessions.canForget(Infinity)) return null;
     let idleUpTo = this.#idleUpTo();
-    if (!sessions.canForget(idleUpTo)) return entry;
+    if (!sessions.canForget(idleUpTo)) return null;
     // Never evict a session that has a pending update.
     for (const { update } of proposals.all) idleUpTo = Math.min(idleUpTo, sessions.lastUseOf(update) - 1);
-    return sessions.canForget(idleUpTo) ? { ...entry, idleUpTo } : entry;
+    return sessions.canForget(idleUpTo) ? idleUpTo : null;
   }
 
   #idleUpTo(): number {

@@ -1,5 +1,4 @@
 // Moves the instance number forward, so that a rebuilt cluster repeats no fencing token, ETag or revision.
-import type { Entry } from "../../store/entry.ts";
 import { setBounded } from "../../common/bounded_map.ts";
 import type { Context } from "../context.ts";
 
@@ -41,14 +40,5 @@ export class InstanceSkip {
    */
   leaveCluster(): void {
     this.#deadlines.clear();
-  }
-
-  /**
-   * Returns the skip instead of the entry, if one is due. It travels alone, because clients see it as a gap in the
-   * history.
-   */
-  replace(entry: Entry | null): Entry | null {
-    const { target, node: { instanceNumber } } = this;
-    return target > instanceNumber ? { skipTo: target } : entry;
   }
 }

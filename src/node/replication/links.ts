@@ -1,4 +1,4 @@
-import type { Update } from "../../store/entry.ts";
+import type { Update } from "../../store/operations.ts";
 
 /** The timer input with which flow control reports that its answers have changed. */
 export const LINKS_CHANGED = "flow control";
@@ -17,6 +17,8 @@ export interface Links {
   readonly roundTripMs: number;
   /** The peers that do not acknowledge what is sent to them. */
   readonly silentPeers: readonly string[];
+  /** Whether anything may be proposed. Nothing is while the long output of a peer's command arrives. */
+  readonly isReady: boolean;
   /** Returns whether an update of this size may be proposed. A large one must first reach a majority. */
   mayPropose(update: Update, bytes: number): boolean;
 }

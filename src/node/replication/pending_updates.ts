@@ -15,18 +15,17 @@
 //
 // Invariants:
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
-// - `#bytes` and `#forwarded` are totals over `#updates`, and `#bytes` never exceeds `MAX_WAITING_BYTES`.
+// - `#bytes`, `#forwarded` and `#conditional` are totals over `#updates`. `#bytes` never exceeds `MAX_WAITING_BYTES`.
 // - No write that may succeed follows a conditional update of the same key in one entry (C5 in safety.md).
-import { ClosedKeys } from "./closed_keys.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import { ClosedKeys, type Forecast, stepsOf } from "./conflicts.ts";
+import { isConditional } from "../../store/conditions.ts";
+import type { SessionTag, Update } from "../../store/operations.ts";
+import type { Entry, EntryDraft } from "../../store/entry.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../../store/limits.ts";
 import type { MemberChange, Members } from "../../store/members.ts";
 import type { Links } from "./links.ts";
 import type { ClientAddress } from "../ports.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
-import { footprintOf } from "./footprint.ts";
-import type { Forecast } from "./forecast.ts";
 import { updateBytes } from "../../store/sizes.ts";
 import { POSITIONS } from "../../store/steps.ts";
 
@@ -104,6 +103,8 @@ export class PendingUpdates {
   /** Number of timeouts in a long queue since it was last empty. */
   #timeouts = 0;
   #forwarded = 0;
+  /** How many updates have a condition. Without any, none can conflict. */
+  #conditional = 0;
   /** Updates above this size are proposed only if no other can be; `null` while the order of the queue decides. */
   #yieldAboveBytes: number | null = null;
   /**
@@ -187,6 +188,8 @@ export class PendingUpdates {
     this.#updates.set(id, proposal);
     this.#bytes = bytes;
     this.#forwarded += Number(proposal.asker === PEER) - Number(waiting?.asker === PEER);
+    this.#conditional += Number(isConditional(proposal.update)) -
+      Number(waiting !== undefined && isConditional(waiting.update));
     if (proposal.deadlineMs < this.#latestMs - URGENT_MS) this.#isInOrder = false;
     this.#latestMs = Math.max(this.#latestMs, proposal.deadlineMs);
     return true;
@@ -211,7 +214,7 @@ export class PendingUpdates {
   }
 
   /** Returns an entry with as many updates as fit in `maxBytes`; `null` if nothing is pending. */
-  nextEntry(members: Members, maxBytes: number = MAX_ENTRY_BYTES): Entry | null {
+  nextEntry(members: Members, maxBytes: number = MAX_ENTRY_BYTES): EntryDraft | null {
     for (const [name, change] of this.#changes) if (!members.allows(change)) this.#changes.delete(name);
     const updates = this.#updates.size === 0 ? null : this.#batch(maxBytes);
     const entry = updates?.length ? { updates } : null;
@@ -246,9 +249,10 @@ export class PendingUpdates {
    *
    * @internal
    */
-  chosen({ updates }: Entry, largeBytes: number): void {
-    if (updates === undefined) return;
-    const wasLarge = this.#bytes > largeBytes && updates.length === 1 && updateBytes(updates[0]!) > largeBytes;
+  chosen({ operations }: Entry, largeBytes: number): void {
+    if (operations === undefined) return;
+    const only = this.#bytes > largeBytes && operations.length === 1 ? operations[0]! : undefined;
+    const wasLarge = only !== undefined && updateBytes(only.kind === "commit" ? only.call : only) > largeBytes;
     this.#yieldAboveBytes = wasLarge ? largeBytes : null;
   }
 
@@ -270,6 +274,7 @@ export class PendingUpdates {
 
   #remove({ update, bytes, asker }: Proposal): void {
     if (asker === PEER) this.#forwarded--;
+    if (isConditional(update)) this.#conditional--;
     this.#updates.delete(update.session[1]);
     this.#bytes -= bytes;
     this.#removed++;
@@ -283,8 +288,9 @@ export class PendingUpdates {
    */
   #fillEntry(maxBytes: number, maxUpdateBytes: number): Update[] {
     const updates: Update[] = [];
-    const forecast = this.size > 1 ? this.forecast() : null;
-    const closed = new ClosedKeys(forecast);
+    const mayConflict = this.#conditional > 0 && this.size > 1;
+    const forecast = mayConflict ? this.forecast() : null;
+    const closed = mayConflict ? new ClosedKeys(forecast) : null;
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
@@ -292,12 +298,12 @@ export class PendingUpdates {
       if (bytes > maxUpdateBytes || forecast?.awaitsRelease(update, this.#updates)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
-      weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));
+      weight += bytes + OVERHEAD_BYTES * (1 + (stepsOf(update).length || 1));
       // A full instance leaves further updates unapplied, so they would be sent twice.
       const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
       if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;
-      if (closed.admit(update)) updates.push(update);
-      if (closed.areAllClosed) break;
+      if (closed?.admit(update) ?? true) updates.push(update);
+      if (closed?.areAllClosed) break;
     }
     return updates;
   }
@@ -308,19 +314,15 @@ export class PendingUpdates {
    *
    * @internal
    */
-  recheck(entry: Entry): Entry {
-    const { updates = [] } = entry;
-    if (updates.length < 2 || !updates.some((update) => footprintOf(update).isConditional)) return entry;
-    const forecast = this.forecast();
-    if (forecast === null) return entry;
+  recheck(updates: readonly Update[]): readonly Update[] {
+    const forecast = updates.length > 1 && updates.some(isConditional) ? this.forecast() : null;
+    if (forecast === null) return updates;
     const closed = new ClosedKeys(forecast);
-    const admitted = updates.filter((update) => closed.admit(update));
-    return admitted.length === updates.length ? entry : { ...entry, updates: admitted };
+    return updates.filter((update) => closed.admit(update));
   }
 
-  /** Removes and returns the update with this result; `undefined` if no client waits for it here. */
-  settle({ update }: UpdateResult): Proposal | undefined {
-    const [, id, sequence] = update.session;
+  /** Removes and returns the update with this tag; `undefined` if no client waits for it here. */
+  settle([, id, sequence]: SessionTag): Proposal | undefined {
     const proposal = this.#updates.get(id);
     if (proposal?.update.session[2] !== sequence) return undefined;
     this.#remove(proposal);

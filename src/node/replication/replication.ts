@@ -1,6 +1,6 @@
 import type { Hello, PeerMessage } from "../../protocol/messages.ts";
 import type { Entry } from "../../store/entry.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import type { OperationResult } from "../../store/operations.ts";
 import { instanceAfter } from "../../protocol/instance_numbers.ts";
 import type { Context, Timers } from "../context.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -8,7 +8,7 @@ import { ClusterTime } from "./cluster_time.ts";
 import { Decisions } from "./decisions.ts";
 import { EntryBuilder, type Sources } from "./entry_builder.ts";
 import { EntrySize } from "./entry_size.ts";
-import { Forecast } from "./forecast.ts";
+import { Forecast } from "./conflicts.ts";
 import { IdleSessions } from "./idle_sessions.ts";
 import { InstanceSkip } from "./instance_skip.ts";
 import { LINKS_CHANGED } from "./links.ts";
@@ -38,7 +38,7 @@ export class Replication {
   readonly donor: Donor;
   readonly transfer: Transfer;
   /** The results of the latest entry. Clients get them only once the next instance has begun. */
-  results: readonly UpdateResult[] = [];
+  results: readonly OperationResult[] = [];
 
   readonly timers: Timers = {
     sync: () => {
@@ -70,7 +70,7 @@ export class Replication {
   }
 
   start(): void {
-    this.proposals.forecast = () => Forecast.of(this.node.state);
+    this.proposals.forecast = () => new Forecast(this.node.state.store);
     this.idleSessions.review();
     this.room.measure();
     this.syncSchedule.start();
@@ -113,8 +113,8 @@ export class Replication {
   }
 
   /** Applies the entry that the current instance has chosen. `next` is the next instance, since an entry may skip. */
-  apply(entry: Entry): { results: readonly UpdateResult[]; next: number } {
-    const { instanceNumber, out, sizes, state } = this.node;
+  apply(entry: Entry): { results: readonly OperationResult[]; next: number } {
+    const { instanceNumber, sizes, state } = this.node;
     this.proposals.chosen(entry, sizes.entry);
     const results = this.results = state.apply(entry, instanceNumber);
     const { history } = state.store;
@@ -125,10 +125,6 @@ export class Replication {
     if (next > instanceNumber + 1 && instanceNumber > 0) state.contents.record([next - 1, []]);
     history.trim(sizes.history);
     this.stateChecksums.applied(instanceNumber);
-    for (const { text, redactedText } of state.runner.takeMistakes()) {
-      const subject = `the state machine has made a mistake in instance ${instanceNumber}`;
-      out.put({ kind: "trouble", text: `${subject}: ${text}`, redactedText: `${subject}: ${redactedText}` });
-    }
     return { results, next };
   }
 

@@ -1,11 +1,13 @@
 import type { Hello } from "../../protocol/messages.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import type { Selection } from "../../machine/run/commands/execution.ts";
+import type { Item } from "../../machine/run/commands/entry_run.ts";
+import type { Update } from "../../store/operations.ts";
+import type { Refusal } from "../../store/refusals.ts";
 import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../store/limits.ts";
 import { updateBytes } from "../../store/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
 import { Growth } from "./growth.ts";
-import { type Lack, resultFor, standInFor } from "../../store/stand_in.ts";
 
 /** The timer input by which a host asks for a measurement. */
 export const ROOM_CHANGED = "room";
@@ -31,6 +33,22 @@ const SLIGHT_GROWTH = 16;
 const SMALL_UPDATE_BYTES = 16_000;
 /** No update adds more weight per byte of its JSON. */
 const MAX_WEIGHT_PER_BYTE = 5;
+
+/** A member that is short of a resource. */
+export type Lack = Readonly<{ name: string; resource: string }>;
+
+/** Says which nodes are short of what. */
+export function whoLacks(lacks: readonly Lack[]): string {
+  return Array.from(Map.groupBy(lacks, ({ resource }) => resource), ([resource, group]) => {
+    const names = group.map(({ name }) => name).join(", ");
+    const who = group.length === 1 ? `node ${names} is` : `nodes ${names} are`;
+    return `${who} short of ${resource === "disk" ? "disk space" : resource}`;
+  }).join(" and ");
+}
+
+function refusalFor(lacks: readonly Lack[]): Refusal {
+  return { code: "shortage", text: whoLacks(lacks), data: JSON.stringify(lacks) };
+}
 
 type Report = NonNullable<Hello["room"]>;
 
@@ -62,8 +80,6 @@ export class Room {
    * double it.
    */
   #resultLimit = Infinity;
-  /** Each update keeps one stand-in, because forwarding recognizes an update by object identity. */
-  readonly #standIns = new WeakMap<Update, Update>();
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
@@ -120,60 +136,60 @@ export class Room {
   }
 
   /**
-   * Replaces the updates that do not fit with stand-ins. Only running a command shows its growth, so the entry states a
-   * limit for it.
+   * Replaces the updates that do not fit with rejections. Only running a call shows its growth, so the selection has a
+   * limit for those.
    */
-  screen(entry: Entry | null): Entry | null {
-    const { state: { contents }, replication: { proposals }, execution: { runtime } } = this.node;
-    if (entry?.updates === undefined) return entry;
-    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
-    if (near.length === 0) return entry;
+  select(updates: readonly Update[], maxBytes: number): Selection {
+    const { state: { contents, hasMachine }, replication: { proposals: { bytes } } } = this.node;
+    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(bytes, 1), bytes);
+    const refusalToSave = this.#refusalToSave;
+    if (near.length === 0) return { items: updates, maxBytes, spaceLimit: null, refusalToSave };
+    const items = this.#screen(updates, near);
+    const lacks = hasMachine ? this.lacksFor(1) : [];
+    if (lacks.length === 0) return { items, maxBytes, spaceLimit: null, refusalToSave };
+    this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
+    this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
+    const spaceLimit = { refusal: refusalFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
+    return { items, maxBytes, spaceLimit, refusalToSave };
+  }
+
+  #screen(updates: readonly Update[], near: readonly Lack[]): Item[] {
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
-    const growths = [...scales].map((isMemory) => new Growth(contents, isMemory));
+    const growths = [...scales].map((isMemory) => new Growth(this.node.state.contents, isMemory));
     let added = 0;
     let saved = 0;
-    const updates = entry.updates.map((update) => {
-      const { weight, wholeWeight, addsKeys } = runtime.isCommand(update)
-        ? { weight: 0, wholeWeight: 0, addsKeys: false }
-        : growths.map((growth) => growth.of(update)).sort((a, b) => b.weight - a.weight)[0]!;
+    return updates.map((update) => {
+      const { weight, wholeWeight, addsKeys } = growths.map((growth) => growth.of(update)).sort((a, b) =>
+        b.weight - a.weight
+      )[0]!;
       const bytes = largeBytes(update);
       const lacks = this.lacksFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
       const isSmall = bytes === 0 && wholeWeight <= SMALL_WEIGHT && !addsKeys;
       const fits = lacks.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
-      if (!fits) return this.#standInFor(update, lacks);
+      if (!fits) return { kind: "rejection", session: update.session, refusal: refusalFor(lacks) };
       added += Math.max(weight, 0);
       saved += bytes;
       return update;
     });
-    const lacks = this.node.state.hasMachine ? this.lacksFor(1) : [];
-    if (lacks.length === 0) return { ...entry, updates };
-    this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
-    this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
-    const shortage = { result: resultFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
-    return { ...entry, updates, shortage };
   }
 
-  /** Returns why no quorum can save an entry with writes of this size; `null` if one can. */
-  refusalToSave(bytes: number): string | null {
+  readonly #refusalToSave = (bytes: number): Refusal | null => {
     const lacks = bytes > SMALL_UPDATE_BYTES ? this.lacksFor(0, bytes) : [];
-    return lacks.length === 0 ? null : resultFor(lacks);
-  }
+    return lacks.length === 0 ? null : refusalFor(lacks);
+  };
 
   #fitsReserve(growth: number): boolean {
     const { weight } = this.node.state.contents;
     this.#reserveFrom = Math.min(this.#reserveFrom, weight);
     return weight + growth <= this.#reserveFrom + RESERVE * this.node.sizes.segment;
   }
-
-  #standInFor(update: Update, lacks: readonly Lack[]): Update {
-    if (!this.#standIns.has(update)) this.#standIns.set(update, standInFor(update, lacks));
-    return this.#standIns.get(update)!;
-  }
 }
 
 /** Returns the size of an update that needs working space; 0 if it is small or writes no value. */
 function largeBytes(update: Update): number {
-  const writes = update.steps?.some(({ op }) => op === "set") ?? update.value !== null;
+  const writes = update.kind === "transaction"
+    ? update.steps.some(({ op }) => op === "set")
+    : update.kind !== "put" || update.value !== null;
   const bytes = writes ? updateBytes(update) : 0;
   return bytes > SMALL_UPDATE_BYTES ? bytes : 0;
 }

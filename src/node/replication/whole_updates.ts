@@ -3,7 +3,7 @@
 import { MAX_ENTRY_BYTES } from "../../store/limits.ts";
 import type { Context } from "../context.ts";
 import type { Entry } from "../../store/entry.ts";
-import { outputBytes, updateBytes } from "../../store/sizes.ts";
+import { operationBytes } from "../../store/sizes.ts";
 
 /**
  * How fast a quorum on a slow link receives and saves an update. A large message travels over TCP and is seldom lost,
@@ -22,13 +22,12 @@ export function wholeUpdateBytes(node: Context): number {
 }
 
 function bytesOf(entry: Entry): number {
-  // Only the last command of an entry can have a large output.
-  const output = entry.outputs?.at(-1);
-  const update = entry.updates?.at(-1);
-  if (!output && entry.updates?.length !== 1) return 0;
-  const valueLength = update?.value?.length ?? 0;
-  if (!output && update!.steps === undefined) return valueLength + (update!.expect?.length ?? 0);
-  // Measuring an output or a long transaction takes time.
-  if (!sizes.has(entry)) sizes.set(entry, output ? outputBytes(output) + valueLength : updateBytes(update!));
+  const { operations = [] } = entry;
+  const last = operations.at(-1);
+  // A large update travels alone, and only the last commit of an entry can be large.
+  if (last === undefined || (operations.length > 1 && last.kind !== "commit")) return 0;
+  if (last.kind === "put") return (last.value?.length ?? 0) + (last.expect?.length ?? 0);
+  // Measuring a commit or a long transaction takes time.
+  if (!sizes.has(entry)) sizes.set(entry, operationBytes(last));
   return sizes.get(entry)!;
 }

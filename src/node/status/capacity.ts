@@ -1,6 +1,6 @@
 // Estimates the memory and disk space that a store needs, and compares that with what its host has.
 import type { CapacityReport, StoreUsage, TransferReport } from "../../protocol/requests.ts";
-import { type Lack, whoLacks } from "../../store/stand_in.ts";
+import { type Lack, whoLacks } from "../replication/room.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
 import { MAX_KEYS } from "../../store/limits.ts";
 import { WORKING_BYTES, WORKING_SHARE } from "./headroom.ts";

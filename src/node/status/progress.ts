@@ -1,6 +1,6 @@
 import type { Poll } from "../membership/polls.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import type { Update } from "../../store/entry.ts";
+import type { Update } from "../../store/operations.ts";
 import type { Context } from "../context.ts";
 
 /**

@@ -33,7 +33,8 @@ import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { ReplicatedValue } from "../replicated_value.ts";
 import type { Outbox, TimerName } from "../outbox.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import type { Entry } from "../../store/entry.ts";
+import { isInvocation, type Update } from "../../store/operations.ts";
 import type {
   ChainMessage,
   ForwardedChange,
@@ -160,8 +161,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
 
     /** A command that loops would stop the leader, and then this node as it takes over. */
     get #hasCommands(): boolean {
-      const { execution: { runtime } } = this;
-      return this.replication.proposals.all.some(({ update }) => runtime.isCommand(update));
+      return this.replication.proposals.all.some(({ update }) => isInvocation(update));
     }
 
     /**
@@ -354,7 +354,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
 
     override learn(entry: Entry): void {
       const { promisedEarlier, replication: { proposals, proposals: { size, forwarded } } } = this;
-      if (entry.updates !== undefined) this.#countEntry();
+      if (entry.operations !== undefined) this.#countEntry();
       super.learn(entry);
       // Without load, no next accept will carry the decision to the watchers.
       if (promisedEarlier && !this.isUnderLoad()) this.#awaitedBy = "all";

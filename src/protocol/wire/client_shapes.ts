@@ -9,6 +9,7 @@ import type {
   CapacityReport,
   ClientRequest,
   ClientResponse,
+  ClientUpdate,
   PeerReport,
   QueryPosition,
   RefusedResult,
@@ -37,9 +38,9 @@ import {
   unionOf,
   whole,
 } from "./shapes.ts";
-import { name, update } from "./entry_shapes.ts";
+import { batchCommands, idempotencyKey, name, session } from "./entry_shapes.ts";
 import { member, predecessors, proposalId } from "./peer_shapes.ts";
-import { detailedLease, keyChange, leaseId, revision, row, usage } from "./store_shapes.ts";
+import { detailedLease, keyChange, leaseId, quota, revision, row, steps, usage } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const timeoutMs = whole(0, DAY_MS);
@@ -48,7 +49,16 @@ const requestId = text(64, 1);
 const request = (fields: Keys, optional?: Keys): Shape =>
   record({ requestId, ...fields }, { ...optional, clusterId: name });
 
-const plain = update("refuse");
+const plain = recordOf<ClientUpdate>("refuse", { value: orNull(text()), session }, {
+  key: text(MAX_KEY_UNITS),
+  expect: orNull(text()),
+  expectInstance: whole(),
+  steps,
+  quota,
+  restores: flag,
+  idempotencyKey,
+  batch: batchCommands,
+});
 const transaction = record({
   value: (json) => json === null ? null : " must be null",
   session: anything,

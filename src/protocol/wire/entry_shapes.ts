@@ -1,17 +1,20 @@
 // Schemas of an entry and its parts.
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
-import type { Entry, Holder, Output, Update } from "../../store/entry.ts";
+import type { Entry, Holder } from "../../store/entry.ts";
+import type { BatchCommand, Invocation, Operation, Policy, SessionTag, Update } from "../../store/operations.ts";
+import type { Refusal, RefusalCode } from "../../store/refusals.ts";
 import { idempotencyKeyError, MAX_BATCH_CALLS, MAX_KEY_UNITS } from "../../store/limits.ts";
 import {
   type Fields,
   flag,
   listOf,
   orNull,
+  record,
   recordOf,
   type Shape,
   text,
   tuple,
-  type UnknownKeys,
+  unionOf,
   variant,
   whole,
 } from "./shapes.ts";
@@ -25,40 +28,56 @@ export function replicatedRecord<T>(...fields: Fields<NoInfer<T>>): Shape<T> {
 /** A node name or storage ID. */
 export const name: Shape<string> = text(64, 1);
 
-const idempotencyKey: Shape = (json) => idempotencyKeyError(json) && " is invalid";
+export const idempotencyKey: Shape = (json) => idempotencyKeyError(json) && " is invalid";
 const withoutKey = tuple([text()]);
 const withKey = tuple([text(), idempotencyKey]);
 const batchCommand: Shape = (json) => (Object(json).length === 2 ? withKey : withoutKey)(json);
 
-export function update(unknownKeys: UnknownKeys): Shape<Update> {
-  return recordOf<Update>(unknownKeys, { value: orNull(text()), session: tuple([whole(), text(16), whole()]) }, {
-    key: text(MAX_KEY_UNITS),
-    expect: orNull(text()),
-    expectInstance: whole(),
-    steps,
-    quota,
-    restores: flag,
-    idempotencyKey,
-    batch: listOf(batchCommand, MAX_BATCH_CALLS),
-    // Only a proposer runs a timer.
-    timer: unknownKeys === "refuse" ? () => " is unknown" : text(MAX_KEY_UNITS),
-    token: unknownKeys === "refuse" ? () => " is unknown" : name,
-  });
+export const batchCommands: Shape<readonly BatchCommand[]> = listOf(batchCommand, MAX_BATCH_CALLS);
+export const session: Shape<SessionTag> = tuple([whole(), text(16), whole()]);
+export const refusalCode: Shape<string> = text(32, 1);
+
+const key = text(MAX_KEY_UNITS);
+const refusal = replicatedRecord<Refusal>({ code: refusalCode as Shape as Shape<RefusalCode>, text: text() }, {
+  data: text(),
+});
+const reserve = whole(-(2 ** 52));
+const policy = replicatedRecord<Policy>({}, { reserveBytes: reserve, reserveKeys: reserve, overwritesElections: flag });
+
+/** The shapes of the kinds in a union. The compiler asks for each kind, and for each of its fields. */
+type Kinds<T extends { kind: string }> = { readonly [Case in T as Case["kind"]]: Fields<Omit<Case, "kind">> };
+
+function kinds<T extends { kind: string }>(cases: Kinds<T>): Shape<T> {
+  return unionOf<T, "kind", never>("kind", (required, optional) => record(required, optional, "keep"), cases as never);
 }
 
-export const refusalCode: Shape<string> = text(32, 1);
-const output = recordOf<Output>("keep", {}, {
-  writes: listOf(tuple([text(), orNull(text())])),
-  result: text(),
-  refusal: text(),
-  code: refusalCode,
-  data: text(),
-  lacksRoom: flag,
-  isCut: flag,
-  folded: listOf(text()),
-});
-export const updates: Shape<readonly Update[]> = listOf(update("keep"));
-export const outputs: Shape<readonly (Output | null)[]> = listOf(orNull(output));
+/** The updates that become operations as they are. */
+const WRITES: Kinds<Update & Operation> = {
+  put: [{ session, key, value: orNull(text()) }, { expect: orNull(text()), expectInstance: whole(), policy }],
+  transaction: [{ session, steps }, { restores: flag, policy }],
+  quota: [{ session, bytes: quota }],
+};
+const CALLS: Kinds<Update & Invocation> = {
+  command: [{ session, text: text() }, { token: name, idempotencyKey }],
+  batch: [{ session, series: text(16, 1), commands: batchCommands }, { token: name }],
+};
+const call = kinds<Invocation>({ ...CALLS, timer: [{ key, text: text() }], maintenance: [{ text: text() }] });
+
+export const update: Shape<Update> = kinds<Update>({ ...WRITES, ...CALLS });
+export const operations: Shape<readonly Operation[]> = listOf(kinds<Operation>({
+  ...WRITES,
+  rejection: [{ session, refusal }],
+  commit: [{ writes: listOf(tuple([text(), orNull(text())])), call }, {
+    session,
+    result: text(),
+    failure: refusal,
+    folded: listOf(text()),
+    token: name,
+    skips: whole(),
+    policy,
+    isCut: flag,
+  }],
+}));
 
 const change = variant("kind", {
   admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
@@ -71,11 +90,9 @@ export const entry: Shape<Entry> = recordOf<Entry>("keep", {}, {
   lease: holder,
   idleUpTo: whole(),
   skipTo: whole(0, MAX_SKIP_TO),
-  updates,
-  outputs,
+  operations,
   reservedBy: name,
   expired: listOf(tuple([storedId, revision])),
-  shortage: replicatedRecord({ result: text(300), maxBytes: whole(), maxLeaseBytes: whole() }),
   leaseClockMs: whole(),
   now: whole(),
   clusterId: name,

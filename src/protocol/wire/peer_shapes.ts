@@ -24,7 +24,7 @@ import {
   type UnknownKeys,
   whole,
 } from "./shapes.ts";
-import { entry, holder, name, outputs, refusalCode, replicatedRecord, updates } from "./entry_shapes.ts";
+import { entry, holder, name, operations, refusalCode, replicatedRecord, update } from "./entry_shapes.ts";
 import { cursor, digest, quota, revision, slice, storeState } from "./store_shapes.ts";
 
 export const proposalId: Shape<ProposalId> = openRecord({ number: whole(), node: name });
@@ -139,12 +139,12 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
   sync: [instance, decided],
   hello: [{ ...instance, hello }, { takesChunks: flag }],
   conflict: [{}, { successor: openRecord({ predecessors, address: text(300), members: whole() }) }],
-  forward: [{ ...instance, updates }, {
+  forward: [{ ...instance, updates: listOf(update) }, {
     relay: flag,
     removal: openRecord({ name, instead: text(100), force: flag }),
     skipTo: whole(0, MAX_SKIP_TO),
   }],
-  slow_run: [{ ...instance, run: openRecord({ ...instance, now: whole(), updates, outputs }) }],
+  slow_run: [{ ...instance, run: openRecord({ ...instance, now: whole(), operations }) }],
   overlong: [{ ...instance, overlong: openRecord({ id: text(), name: text(), text: text() }) }],
   fetch: [
     { ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) },

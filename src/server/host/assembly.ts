@@ -166,7 +166,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     ...(servedBuilds && { servedBuilds }),
     ...(timeLimit && { createMachine, runWithin: timeLimit.runWithin }),
   });
-  const { program } = node.state.runner;
+  const { program } = node.state;
   if (program !== null && options.sourcePath !== undefined) {
     program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
   }

@@ -19,7 +19,7 @@ import {
   spareOnDisk,
   WORKING_BYTES,
 } from "../../node/status/headroom.ts";
-import type { ChainState } from "../../store/chain_state.ts";
+import type { MachineState } from "../../machine/run/machine_state.ts";
 import type { Draft } from "../../common/draft.ts";
 import { COPIES } from "../../node/log/state_copies.ts";
 import { slotBytesFor } from "../../system/storage/state_log.ts";
@@ -101,7 +101,7 @@ export class HostGauge {
 
   /** `sizes` are those of the node, `log` names the directory of its segments, and `segments` deletes them. */
   constructor(
-    private readonly state: ChainState,
+    private readonly state: MachineState,
     private readonly sizes: Draft<Sizes>,
     private readonly store: StateStore,
     private readonly log: { readonly directory: string },

@@ -1,13 +1,14 @@
 // What the log of a cluster with a secret shows. The fields of a decision are listed one by one, so that a new one
 // stays hidden. Other events pass, so a warning that quotes data needs a `redactedText`, and a notice must quote none.
-import type { Entry, Update } from "../../store/entry.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Refusal } from "../../store/refusals.ts";
+import type { Invocation, Operation, OperationResult } from "../../store/operations.ts";
 import { utf8Bytes } from "../../store/limits.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
 import type { Step } from "../../store/steps.ts";
 import type { NodeEvent } from "./log.ts";
 
 const SHOWN_OF_ENTRY: readonly string[] = [
-  ...["version", "members", "lease", "idleUpTo", "shortage", "reservedBy"] as const,
+  ...["version", "members", "lease", "idleUpTo", "reservedBy"] as const,
   ...["expired", "leaseClockMs", "now", "clusterId", "skipTo"] as const,
 ] satisfies (keyof Entry)[];
 
@@ -19,20 +20,33 @@ export function withoutValues(event: NodeEvent): NodeEvent | null {
     return { kind: "trouble", text, ...(event.code && { code: event.code }) };
   }
   if (event.kind !== "chosen") return event;
-  const { kind, instanceNumber, entry: { updates }, results } = event;
+  const { kind, instanceNumber, entry: { operations }, results } = event;
   const shown = Object.entries(event.entry).filter(([name]) => SHOWN_OF_ENTRY.includes(name));
-  const entry = { ...Object.fromEntries(shown), ...(updates && { updates: updates.map(outlineOfUpdate) }) };
+  const entry = { ...Object.fromEntries(shown), ...(operations && { operations: operations.map(outlineOf) }) };
   return { kind, instanceNumber, entry, results: results.map(outlineOfResult) };
 }
 
-function outlineOfUpdate({ session, key, value, steps, quota }: Update): Update {
-  return {
-    session,
-    value: value === null ? null : sizeOf(value),
-    ...(key !== undefined && { key }),
-    ...(steps && { steps: steps.map(outlineOfStep) }),
-    ...(quota !== undefined && { quota }),
-  };
+function outlineOf(operation: Operation): Operation {
+  switch (operation.kind) {
+    case "put": {
+      const { kind, session, key, value } = operation;
+      return { kind, session, key, value: value === null ? null : sizeOf(value) };
+    }
+    case "transaction":
+      return { kind: operation.kind, session: operation.session, steps: operation.steps.map(outlineOfStep) };
+    case "quota":
+      return operation;
+    case "rejection":
+      return { kind: operation.kind, session: operation.session, refusal: outlineOfRefusal(operation.refusal) };
+    case "commit":
+      return { kind: operation.kind, call: outlineOfCall(operation.call), writes: [] };
+  }
+}
+
+function outlineOfCall(call: Invocation): Invocation {
+  if (call.kind === "timer" || call.kind === "maintenance") return { kind: "maintenance", text: sizeOf(call.text) };
+  const text = call.kind === "batch" ? call.commands.map(([text]) => text).join("") : call.text;
+  return { kind: "command", session: call.session, text: sizeOf(text) };
 }
 
 function outlineOfStep(step: Step): Step {
@@ -42,15 +56,15 @@ function outlineOfStep(step: Step): Step {
 }
 
 /** The code of a refusal takes the place of its text, which can quote a value. */
-function outlineOfResult({ update, instanceNumber, applied, expired, isNew, code }: UpdateResult): UpdateResult {
-  return {
-    update: outlineOfUpdate(update),
-    instanceNumber,
-    applied,
-    expired,
-    isNew,
-    ...(code && { code, result: code }),
-  };
+function outlineOfRefusal({ code }: Refusal): Refusal {
+  return { code, text: code };
+}
+
+function outlineOfResult(result: OperationResult): OperationResult {
+  const common = { operation: outlineOf(result.operation), instanceNumber: result.instanceNumber, isNew: result.isNew };
+  return result.kind === "refused"
+    ? { kind: result.kind, ...outlineOfRefusal(result), ...common }
+    : { kind: result.kind, ...common };
 }
 
 function sizeOf(value: string): string {

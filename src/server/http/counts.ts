@@ -39,7 +39,7 @@ export class Counts {
   add(event: NodeEvent): void {
     if (event.kind === "chosen") {
       this.learned++;
-      this.updates += event.entry.updates?.length ?? 0;
+      this.updates += event.entry.operations?.length ?? 0;
     }
     if (event.kind === "caught_up") this.snapshots++;
     if (event.kind === "saved") this.saves.add(event.saveMs);

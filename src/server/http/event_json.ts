@@ -1,7 +1,7 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
 import type { Slice } from "../../protocol/messages.ts";
-import { describeEntry, type Entry } from "../../store/entry.ts";
-import { describeApplied, whyNoEffect } from "../../store/entry_text.ts";
+import { describeApplied, describeEntry, whyNoEffect } from "../../store/entry_text.ts";
+import type { Entry } from "../../store/entry.ts";
 import type { NodeState } from "./node_view.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 import { excerptOf, MAX_LOGGED_LENGTH } from "../../store/limits.ts";
@@ -26,7 +26,7 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
         text: stableText(event.entry),
         entry: event.entry,
         description: describeApplied(event.entry, event.results, MAX_EXCERPT_LENGTH),
-        no_effect: event.entry.updates?.map((_, position) => whyNoEffect(event.results, position)) ?? [],
+        no_effect: event.entry.operations?.map((_, position) => whyNoEffect(event.results, position)) ?? [],
       };
     case "caught_up":
       return { instance_number: event.instanceNumber, from: event.from };

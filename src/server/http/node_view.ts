@@ -23,7 +23,7 @@ type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
   readonly state: View<
     Node["state"],
-    "clusterId" | "quota" | "members" | "runner" | "store" | "stepStatus"
+    "clusterId" | "quota" | "members" | "program" | "store" | "stepStatus"
   >;
   readonly membership: { readonly heartbeats: View<Node["membership"]["heartbeats"], "of"> };
   readonly replication: { readonly stateChecksums: View<Node["replication"]["stateChecksums"], "outvotedAt"> };
@@ -64,7 +64,7 @@ export function activityOf(node: Node, isVisible: (type: CallType, name: string)
 
 /** Returns whether the node runs a state machine, and so takes commands and queries. */
 export function hasMachine({ state }: NodeView): boolean {
-  return state.runner.program !== null;
+  return state.program !== null;
 }
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */

@@ -14,7 +14,7 @@ export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls;
 
 /** The parts of an entry that a master adds to a renewal of its lease. */
 const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
-const PAGE_PARTS: readonly string[] = [...RENEWAL_PARTS, "updates", "outputs", "reservedBy"];
+const PAGE_PARTS: readonly string[] = [...RENEWAL_PARTS, "operations", "reservedBy"];
 
 /**
  * The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown.
@@ -244,7 +244,8 @@ export class IdleFilter {
 
   /** Returns whether an entry has only a renewal, a page, or both. */
   #isRoutine(entry: Entry, mayRenew: boolean): boolean {
-    const isPage = entry.updates?.length === 1 && isMigration(entry.updates[0]!);
+    const only = entry.operations?.length === 1 ? entry.operations[0] : undefined;
+    const isPage = only?.kind === "commit" && isMigration(only.call);
     const parts = isPage ? PAGE_PARTS : RENEWAL_PARTS;
     return (entry.lease === undefined ? isPage : mayRenew && entry.lease.node === this.#master) &&
       Object.entries(entry).every(([part, value]) => parts.includes(part) || !value || value.length === 0);

@@ -79,6 +79,6 @@ export class StartFilter {
 
 function servesClient(message: Message): boolean {
   if (!("type" in message)) return "operation" in message;
-  if (message.type === "accept") return Boolean(message.value.updates?.length);
+  if (message.type === "accept") return Boolean(message.value.operations?.length);
   return message.type === "forward" && message.updates.length > 0;
 }

@@ -1,7 +1,7 @@
 // The collections of a state machine, and one page of the selected one's items.
 import { keyText, prefixesFor } from "../../machine/define/key_search.ts";
 import { tryParse } from "../../common/json.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { type Api, encodeQuery } from "./api.ts";
 import { type Child, h } from "./dom.ts";
 import { count, link, note, Panel, shortened, table, visible } from "./panel.ts";

@@ -1,12 +1,13 @@
 // Planted bugs in batches, and in queries with a token.
 import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
-import type { CommandSource } from "../../machine/run/commands/command_source.ts";
-import { Execution } from "../../machine/run/commands/execution.ts";
+import type { CommandSource } from "../../machine/run/commands/entry_run.ts";
+import { Execution, type Selection } from "../../machine/run/commands/execution.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import type { ClientAddress } from "../../node/ports.ts";
 import { Execution as NodeExecution } from "../../node/execution/execution.ts";
-import type { Entry, Output } from "../../store/entry.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Output } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
 import type { Row } from "../../store/steps.ts";
 import { BATCHED_COMMANDS_RULE, BATCHED_QUERIES_RULE, TOKEN_RULE, unbatched } from "../checkers/batches.ts";
@@ -41,10 +42,9 @@ function diaryChecker(chain: TrueChain): Checker {
       if (effect.kind !== "chosen") return null;
       const { instanceNumber, results } = effect;
       let count = notesBefore(instanceNumber);
-      const numbers = unbatched(results).filter(({ applied, isNew, update }) => applied && isNew && !update.timer)
-        .flatMap(({ update, result = "[]" }) =>
-          fromJson<number[]>(result).slice(0, 1).map((n) => [n, update] as const)
-        );
+      const numbers = unbatched(results).flatMap(({ call, isNew, result }) =>
+        isNew && result !== undefined ? fromJson<number[]>(result).slice(0, 1).map((n) => [n, call] as const) : []
+      );
       const isInOrder = numbers.every(([n, { idempotencyKey }]) => (idempotencyKey && n <= count) || n === ++count);
       const after = notesBefore(instanceNumber + 1);
       if (isInOrder && after === count) return null;
@@ -79,7 +79,7 @@ function nodeTrusting(
 
 /** Adds the writes of the command that ran last to its batch, even if the batch has ended before that command. */
 class KeepsLeftOutWrites extends Execution {
-  override complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
+  override complete(entry: Entry, selection: Selection, source: CommandSource): Entry {
     let last = null as Output | null;
     const speculate: CommandSource["speculate"] = (...job) => {
       const speculation = source.speculate(...job);
@@ -87,11 +87,11 @@ class KeepsLeftOutWrites extends Execution {
       speculation.run = (...call) => last = run(...call);
       return speculation;
     };
-    const done = super.complete(entry, maxBytes, { ...source, speculate });
-    const output = done.outputs?.at(-1);
-    if (!output?.writes || !last?.writes || !done.updates!.at(-1)!.batch) return done;
-    const writes = [...new Map([...output.writes, ...last.writes].map((write) => [write[0], write])).values()];
-    return { ...done, outputs: done.outputs!.with(-1, { ...output, writes }) };
+    const done = super.complete(entry, selection, { ...source, speculate });
+    const commit = done.operations?.at(-1);
+    if (commit?.kind !== "commit" || commit.call.kind !== "batch" || last === null) return done;
+    const writes = [...new Map([...commit.writes, ...last.writes].map((write) => [write[0], write])).values()];
+    return { ...done, operations: done.operations!.with(-1, { ...commit, writes }) };
   }
 }
 

@@ -10,7 +10,7 @@ import type { Violation } from "../world/events.ts";
 import type { Subject } from "../storms/subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
 import { type PartClasses, withParts } from "../world/with_parts.ts";
-import type { ChainState } from "../../store/chain_state.ts";
+import type { MachineState } from "../../machine/run/machine_state.ts";
 import { Members } from "../../store/members.ts";
 import type { NodeClass } from "../world/host.ts";
 
@@ -101,9 +101,9 @@ export function withBuggyParts(
 }
 
 /** Returns a node class with another class of replicated state. */
-export function nodeWithState(State: typeof ChainState, Base: typeof ReplicatedValue = PlainNode): NodeClass {
+export function nodeWithState(State: typeof MachineState, Base: typeof ReplicatedValue = PlainNode): NodeClass {
   return class extends Base {
-    override readonly state: ChainState = new State(
+    override readonly state: MachineState = new State(
       new Members(this.options.founders),
       this.options.createMachine?.(),
       this.options.maxSessions,

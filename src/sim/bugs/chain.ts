@@ -1,5 +1,5 @@
 // Planted bugs in proposing and in advancing to the next instance.
-import type { Entry } from "../../store/entry.ts";
+import type { EntryDraft } from "../../store/entry.ts";
 import { MISSING, type Summary } from "../../store/snapshot.ts";
 import type { Decision } from "../../protocol/status_reports.ts";
 import { Decisions } from "../../node/replication/decisions.ts";
@@ -95,7 +95,7 @@ class NoRetransmitNode extends PlainNode {
 
 /** Puts all pending updates into one entry. */
 class SharesFencingTokenNode extends FollowingNode {
-  override nextEntry(): Entry | null {
+  override nextEntry(): EntryDraft | null {
     const entry = super.nextEntry();
     return entry?.updates ? { ...entry, updates: this.replication.proposals.all.map(({ update }) => update) } : entry;
   }

@@ -4,7 +4,8 @@ import { decodeState, encodeState, type NodeState } from "../../node/node_state.
 import type { Input, Outside, Store } from "../../node/ports.ts";
 import { Room } from "../../node/replication/room.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { Selection } from "../../machine/run/commands/execution.ts";
+import type { Update } from "../../store/operations.ts";
 import { withParts } from "../world/with_parts.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
@@ -132,8 +133,8 @@ class IgnoresHungDiskHost extends Host {
 
 /** Proposes every update, even if the members report that they have no room for it. */
 class UncheckedRoom extends Room {
-  override screen(entry: Entry | null): Entry | null {
-    return entry;
+  override select(items: readonly Update[], maxBytes: number): Selection {
+    return { ...super.select([], maxBytes), items, spaceLimit: null };
   }
 }
 

@@ -47,7 +47,7 @@ export function nodeWithProgram(change: (program: Program) => void): NodeClass {
   return class extends FollowingNode {
     constructor(options: NodeOptions) {
       super(options);
-      change(this.state.runner.program!);
+      change(this.state.program!);
     }
   };
 }

@@ -1,12 +1,13 @@
 // Planted bugs that show only when a feature meets a restart, a pause, load or a full table.
-import { REFUSALS, refused } from "../../store/refusals.ts";
+import { REFUSALS } from "../../store/refusals.ts";
 import { FollowingNode } from "../../mod.ts";
 import { InstanceSkip } from "../../node/replication/instance_skip.ts";
 import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
 import { LeaseExpiry } from "../../node/execution/lease_expiry.ts";
-import { ChainState } from "../../store/chain_state.ts";
-import type { Entry, Update } from "../../store/entry.ts";
-import { Sessions, type UpdateResult } from "../../store/sessions.ts";
+import { MachineState } from "../../machine/run/machine_state.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { OperationResult, SessionResult } from "../../store/operations.ts";
+import { Sessions, type Tagged } from "../../store/sessions.ts";
 import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
 import { withParts } from "../world/with_parts.ts";
@@ -14,7 +15,7 @@ import { withParts } from "../world/with_parts.ts";
 const CROWDED: Subject = { ...WITH_STORE, crowded: true };
 
 /** Returns a node that takes a lease's recorded age from this function. */
-function withRecordedAge(ageOf: (state: ChainState) => number): typeof FollowingNode {
+function withRecordedAge(ageOf: (state: MachineState) => number): typeof FollowingNode {
   return withParts(FollowingNode, {
     LeaseExpiry: class extends LeaseExpiry {
       protected override recordedAgeOf(): number {
@@ -34,20 +35,20 @@ const CountsPauseNode = withParts(FollowingNode, {
 });
 
 /** Checks only the growth of rows. */
-class FreeLockDelayState extends ChainState {
-  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+class FreeLockDelayState extends MachineState {
+  override apply(entry: Entry, instanceNumber: number): OperationResult[] {
     this.store.mayDelayMoreKeys = () => false;
     return super.apply(entry, instanceNumber);
   }
 }
 
 /** Refuses every update of a session that it does not know, once the table has been full. */
-class RefusesLaterUpdatesState extends ChainState {
+class RefusesLaterUpdatesState extends MachineState {
   override readonly sessions: Sessions = new class extends Sessions {
-    protected override refusalOf(update: Update, instanceNumber: number): UpdateResult {
-      return { ...super.refusalOf(update, instanceNumber), expired: false, ...refused(REFUSALS.sessionsFull()) };
+    protected override refusalOf(_update: Tagged, instanceNumber: number): SessionResult {
+      return { kind: "refused", ...REFUSALS.sessionsFull(), instanceNumber, isNew: false };
     }
-  }(this);
+  }(this.store);
 }
 
 /** As leader, takes only updates from its peers. */

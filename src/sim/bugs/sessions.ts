@@ -1,11 +1,13 @@
 // Planted bugs in deduplicating updates and reporting their outcomes.
-import { ChainState } from "../../store/chain_state.ts";
-import type { Entry, Update } from "../../store/entry.ts";
+import { MachineState } from "../../machine/run/machine_state.ts";
+import type { Entry } from "../../store/entry.ts";
+import type { Operation, OperationResult, SessionResult, Update } from "../../store/operations.ts";
 import { Members } from "../../store/members.ts";
 import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { Asker } from "../../node/replication/pending_updates.ts";
 import type { ProposedResult, ProposeRequest } from "../../protocol/requests.ts";
-import { Sessions, type SessionState, type UpdateResult } from "../../store/sessions.ts";
+import { Sessions, type SessionState, type Tagged } from "../../store/sessions.ts";
+import { REFUSALS } from "../../store/refusals.ts";
 import { PlainNode } from "../../mod.ts";
 import { respond } from "../../node/execution/replies.ts";
 import { Writes } from "../../node/execution/writes.ts";
@@ -15,7 +17,7 @@ import type { NodeOptions } from "../../node/ports.ts";
 import { withParts } from "../world/with_parts.ts";
 
 class NoDeduplicationSessions extends Sessions {
-  override resultOf(_update: Update, _instanceNumber: number): UpdateResult | null {
+  override resultOf(_update: Tagged, _instanceNumber: number): SessionResult | null {
     return null;
   }
 }
@@ -28,29 +30,29 @@ class NoWatermarkSessions extends Sessions {
 }
 
 /** Checks every condition against the default key. */
-class WrongKeyConditionState extends ChainState {
-  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
-    const updates = entry.updates?.map((update) => this.#judgedByDefaultKey(update));
-    return super.apply({ ...entry, ...(updates && { updates }) }, instanceNumber);
+class WrongKeyConditionState extends MachineState {
+  override apply(entry: Entry, instanceNumber: number): OperationResult[] {
+    const operations = entry.operations?.map((operation) => this.#judgedByDefaultKey(operation));
+    return super.apply({ ...entry, ...(operations && { operations }) }, instanceNumber);
   }
 
   /** Replaces the condition with one that holds exactly if the default key has the expected value. */
-  #judgedByDefaultKey(update: Update): Update {
-    if (update.expect === undefined || !update.key) return update;
-    const value = this.store.read(update.key);
-    return { ...update, expect: update.expect === this.store.read("") ? value : `not ${value}` };
+  #judgedByDefaultKey(put: Operation): Operation {
+    if (put.kind !== "put" || put.expect === undefined || !put.key) return put;
+    const value = this.store.read(put.key);
+    return { ...put, expect: put.expect === this.store.read("") ? value : `not ${value}` };
   }
 }
 
 /** Returns a node class with a different session table. */
 function nodeWithSessions(sessionsClass: typeof Sessions): NodeClass {
   return class extends PlainNode {
-    override readonly state: ChainState = stateWith(this.options);
+    override readonly state: MachineState = stateWith(this.options);
   };
 
-  function stateWith({ founders, createMachine, maxSessions }: NodeOptions): ChainState {
-    return new class extends ChainState {
-      override readonly sessions: Sessions = new sessionsClass(this, maxSessions);
+  function stateWith({ founders, createMachine, maxSessions }: NodeOptions): MachineState {
+    return new class extends MachineState {
+      override readonly sessions: Sessions = new sessionsClass(this.store, maxSessions);
     }(new Members(founders), createMachine?.());
   }
 }
@@ -62,8 +64,11 @@ class DropsSnapshotSessionsNode extends PlainNode {
 }
 
 class ExpiredAsNotChosenWrites extends Writes {
-  protected override outcomeOf(result: UpdateResult): ProposedResult {
-    return super.outcomeOf({ ...result, expired: false });
+  protected override outcomeOf(update: Update, result: SessionResult): ProposedResult {
+    return super.outcomeOf(
+      update,
+      result.kind === "unknown" ? { ...result, kind: "refused", ...REFUSALS.noReason() } : result,
+    );
   }
 }
 

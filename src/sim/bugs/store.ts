@@ -1,10 +1,10 @@
 // Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the
 // reference chain too.
 import { FollowingNode, MasterNode } from "../../mod.ts";
-import { Forecast } from "../../node/replication/forecast.ts";
+import { Forecast } from "../../node/replication/conflicts.ts";
 import type { Entry } from "../../store/entry.ts";
-import { ChainState } from "../../store/chain_state.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
+import { MachineState } from "../../machine/run/machine_state.ts";
+import type { OperationResult } from "../../store/operations.ts";
 import { revisionAt } from "../../store/steps.ts";
 import type { StoredLease } from "../../store/store.ts";
 import { LeaseExpiry } from "../../node/execution/lease_expiry.ts";
@@ -12,8 +12,8 @@ import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_
 import { withParts } from "../world/with_parts.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
-class UncheckedState extends ChainState {
-  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+class UncheckedState extends MachineState {
+  override apply(entry: Entry, instanceNumber: number): OperationResult[] {
     this.store.assertRising = () => {};
     return super.apply(entry, instanceNumber);
   }
@@ -21,7 +21,7 @@ class UncheckedState extends ChainState {
 
 /** Keeps the steps before the one that failed. */
 class NoRollbackState extends UncheckedState {
-  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+  override apply(entry: Entry, instanceNumber: number): OperationResult[] {
     const store = this.store;
     store.rollBack = () => store.commit(1);
     return super.apply(entry, instanceNumber);
@@ -36,8 +36,8 @@ class SharedRevisionState extends UncheckedState {
 }
 
 /** Ends an overdue lease whatever its revision is by now. */
-class UnconditionalExpiryState extends ChainState {
-  override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
+class UnconditionalExpiryState extends MachineState {
+  override apply(entry: Entry, instanceNumber: number): OperationResult[] {
     const results = super.apply(entry, instanceNumber);
     const renewed = (entry.expired ?? []).flatMap(([id]) => this.store.lease(id) ?? []);
     const expired = renewed.map(({ id, revision }) => [id, revision] as const);
@@ -63,11 +63,11 @@ class StaleForecast extends Forecast {
 class StaleForecastNode extends FollowingNode {
   override start(): void {
     super.start();
-    this.replication.proposals.forecast = () => StaleForecast.of(this.state);
+    this.replication.proposals.forecast = () => new StaleForecast(this.state.store);
   }
 }
 
-function withState(State: typeof ChainState): Pick<BugDefinition, "subject" | "control"> {
+function withState(State: typeof MachineState): Pick<BugDefinition, "subject" | "control"> {
   return withChange({ nodeClass: nodeWithState(State), tolerates: ["chain"] }, WITH_STORE);
 }
 

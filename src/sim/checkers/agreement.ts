@@ -1,5 +1,6 @@
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
-import { describeEntry, type Entry } from "../../store/entry.ts";
+import { describeEntry } from "../../store/entry_text.ts";
+import type { Entry } from "../../store/entry.ts";
 import type { Member } from "../../store/members.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";

@@ -1,12 +1,10 @@
-import { Call } from "../../machine/run/call.ts";
-import type { ChainState } from "../../store/chain_state.ts";
+import { Call, commandsOf } from "../../machine/run/call.ts";
+import type { MachineState } from "../../machine/run/machine_state.ts";
 import type { ClientRequest, ClientResponse, GetRequest } from "../../protocol/requests.ts";
 import type { BatchAnswer } from "../../protocol/responses.ts";
 import { queryNow } from "../../node/execution/query_replies.ts";
-import { commandsOf } from "../../machine/run/call.ts";
-import type { BatchResult } from "../../store/entry.ts";
+import type { BatchResult, CommandCall, OperationResult } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
-import type { UpdateResult } from "../../store/sessions.ts";
 import { isOfBatchWorkload } from "../storms/batch_workload.ts";
 import type { Violation } from "../world/events.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
@@ -20,17 +18,31 @@ export const TOKEN_RULE = "a query with a token sees the command of that token";
 /** Direct reads are tried after one event in this many, because judging them restores states. */
 const DIRECT_EVERY = 64;
 
-/** Replaces each new batch by the commands that it has results for, so that a model can treat them as single ones. */
-export function unbatched(results: readonly UpdateResult[]): UpdateResult[] {
-  return results.flatMap((whole) => {
-    if (whole.update.batch === undefined) return whole;
-    const { result: text, ...common } = whole;
-    const commands = commandsOf(whole.update);
-    return fromJson<BatchResult[]>(whole.applied && whole.isNew ? text! : "[]").map((result, at) => ({
-      ...common,
-      update: commands[at]!,
-      ...(typeof result === "string" ? { result } : result && { applied: false, code: result[0], result: result[1] }),
-    }));
+/** A client's command, and what has become of it. `result` is absent unless it has succeeded with one. */
+export interface CommandResult {
+  readonly call: CommandCall;
+  readonly isNew: boolean;
+  readonly isApplied: boolean;
+  readonly result?: string | undefined;
+}
+
+/** Returns the clients' commands. A new batch stands for those that it has results for. */
+export function unbatched(results: readonly OperationResult[]): CommandResult[] {
+  return results.flatMap((whole): CommandResult[] => {
+    const { operation, isNew } = whole;
+    const call = operation.kind === "commit" ? operation.call : undefined;
+    const text = whole.kind === "applied" ? whole.result : undefined;
+    if (call?.kind === "command") return [{ call, isNew, isApplied: whole.kind === "applied", result: text }];
+    if (call?.kind !== "batch" || !isNew || text === undefined) return [];
+    const commands = commandsOf(call);
+    return fromJson<BatchResult[]>(text).map((result, at) => (
+      {
+        call: commands[at]!,
+        isNew,
+        isApplied: !Array.isArray(result),
+        result: typeof result === "string" ? result : undefined,
+      }
+    ));
   });
 }
 
@@ -44,7 +56,7 @@ export class BatchedReadChecker implements Checker {
   #latestQuery: string | undefined;
 
   /** `reference` is only for this checker, which restores the chain's states into it. */
-  constructor(private readonly chain: TrueChain, private readonly reference: ChainState) {}
+  constructor(private readonly chain: TrueChain, private readonly reference: MachineState) {}
 
   requested(request: ClientRequest): void {
     if (request.operation !== "get" || !isOfBatchWorkload(request)) return;

@@ -1,17 +1,26 @@
 // Checks what is proposed and chosen: valid values, one value for each proposal, one effect for each write.
-import { MAINTENANCE_KEY } from "../../machine/run/call.ts";
+import { batchCommand } from "../../machine/run/call.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
-import { footprintOf } from "../../node/replication/footprint.ts";
+import { footprintOf } from "../../node/replication/conflicts.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import type { Entry } from "../../store/entry.ts";
+import { isConditional } from "../../store/conditions.ts";
+import type { Operation } from "../../store/operations.ts";
 import { excerptOf } from "../../store/limits.ts";
 import type { Violation } from "../world/events.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
+
+/** Returns the `value` of the client's update behind an operation; `null` if there is none. */
+function valueOf(operation: Operation): string | null {
+  const item = operation.kind === "commit" ? operation.call : operation;
+  if (item.kind === "batch") return batchCommand(item.series);
+  return item.kind === "put" ? item.value : item.kind === "command" ? item.text : null;
+}
 
 /** Validity: only proposed values are chosen, and no two conditional writes to a key share a fencing token. */
 export class ValidityChecker implements Checker {
@@ -30,21 +39,22 @@ export class ValidityChecker implements Checker {
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const fenced = new Set<string>();
-    for (const { update, applied, isNew } of effect.results) {
-      const { written, isConditional } = footprintOf(update);
+    for (const { operation, kind, isNew } of effect.results) {
+      if (operation.kind !== "put" && operation.kind !== "transaction") continue;
+      const { written } = footprintOf(operation);
       const shared = written.find((key) => fenced.has(key));
-      if (shared !== undefined && applied && isNew) {
+      if (shared !== undefined && kind === "applied" && isNew) {
         const shownKey = JSON.stringify(shared);
         const message = `instance ${effect.instanceNumber} writes ${shownKey} again after a conditional write`;
         return { kind: "validity", message };
       }
-      if (isConditional) { for (const key of written) fenced.add(key); }
+      if (isConditional(operation)) { for (const key of written) fenced.add(key); }
     }
-    const unproposed = effect.entry.updates?.find(({ value, timer }) =>
-      value !== null && !timer && !this.#proposed.has(value)
+    const unproposed = effect.entry.operations?.map(valueOf).find((value) =>
+      value !== null && !this.#proposed.has(value)
     );
     if (unproposed === undefined) return null;
-    const value = JSON.stringify(unproposed.value);
+    const value = JSON.stringify(unproposed);
     const message =
       `node ${name} says that instance ${effect.instanceNumber} chose ${value}, which nobody has proposed`;
     return { kind: "validity", message };
@@ -89,9 +99,11 @@ export class ExactlyOnceChecker implements Checker {
   announced(_witness: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, results } = effect;
-    for (const { update: { value, session, timer }, applied, isNew } of results) {
-      if (!applied || !isNew || value === null || timer === MAINTENANCE_KEY) continue;
-      const write = timer ?? (this.repeats ? String(session) : value);
+    for (const { operation, kind, isNew } of results) {
+      const timer = operation.kind === "commit" && operation.call.kind === "timer" ? operation.call : undefined;
+      const value = timer?.text ?? valueOf(operation);
+      if (kind !== "applied" || !isNew || value === null) continue;
+      const write = timer?.key ?? (this.repeats ? String(operation.session) : value);
       const before = this.#instanceOfWrite.get(write) ?? instanceNumber;
       this.#instanceOfWrite.set(write, before);
       if (before === instanceNumber) continue;
@@ -120,9 +132,9 @@ export class OutcomeChecker implements Checker {
   announced(_witness: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, results } = effect;
-    for (const { update, applied, isNew, expired } of results) {
-      if (!isNew || expired) continue;
-      const violation = this.#compare(String(update.session), applied ? instanceNumber : null, "the chain");
+    for (const { operation: { session }, kind, isNew } of results) {
+      if (!isNew || kind === "unknown" || session === undefined) continue;
+      const violation = this.#compare(String(session), kind === "applied" ? instanceNumber : null, "the chain");
       if (violation !== null) return violation;
     }
     return null;

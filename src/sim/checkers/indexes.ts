@@ -1,5 +1,5 @@
 import { type DerivedIndex, describeIndexFailure } from "../../machine/indexes/derived_index.ts";
-import type { ChainState } from "../../store/chain_state.ts";
+import type { MachineState } from "../../machine/run/machine_state.ts";
 import { describeThrown } from "../../machine/run/machine_errors.ts";
 import { compareKeys, endOfPrefix } from "../../common/key_order.ts";
 import { ENTRY_START } from "../../machine/indexes/index_entry.ts";
@@ -55,7 +55,7 @@ export class IndexChecker implements Checker {
   }
 }
 
-function faultOf({ definition, failure }: DerivedIndex, state: ChainState): Fault | null {
+function faultOf({ definition, failure }: DerivedIndex, state: MachineState): Fault | null {
   const { name, prefix } = definition;
   const live = state.indexes!.open(definition);
   const reported = failure && { text: describeIndexFailure(name, failure) };

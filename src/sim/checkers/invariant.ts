@@ -18,9 +18,10 @@ export class InvariantChecker implements Checker {
       return { kind: "error", message: effect.reason ?? effect.text, rule: "every command ends within its time limit" };
     }
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
-    for (const { update, applied, code, result } of effect.kind === "chosen" ? effect.results : []) {
-      if (applied || result === undefined || !isMigration(update) || causeOfCode(code) === "no_room") continue;
-      return { kind: "error", message: result, rule: "every migration succeeds" };
+    for (const result of effect.kind === "chosen" ? effect.results : []) {
+      const isPage = result.operation.kind === "commit" && isMigration(result.operation.call);
+      if (!isPage || result.kind !== "refused" || causeOfCode(result.code) === "no_room") continue;
+      return { kind: "error", message: result.text, rule: "every migration succeeds" };
     }
     try {
       const collections = this.view(machine);

@@ -1,5 +1,4 @@
-import { describeEntry } from "../../store/entry.ts";
-import { isCommand } from "../../machine/run/call.ts";
+import { describeEntry } from "../../store/entry_text.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import { POSITIONS, revisionAt } from "../../store/steps.ts";
@@ -46,16 +45,18 @@ export class StoreChecker implements Checker {
     const { instanceNumber, entry, results } = effect;
     const before = this.chain.before(instanceNumber);
     if (before === undefined) return null;
-    const hasMachine = this.chain.state.runner.program !== null;
     let model = modelOf(before);
     let position = -1;
-    for (const [at, { update, applied, isNew, expired, code }] of results.entries()) {
-      position += 1 + (update.batch?.length ?? entry.outputs?.[at]?.folded?.length ?? 0);
-      if (!isNew || expired || causeOfCode(code) === "no_room" || (hasMachine && isCommand(update))) continue;
+    for (const result of results) {
+      const { operation: update, isNew } = result;
+      const applied = result.kind === "applied";
+      position += 1 + (update.kind === "commit" ? update.skips ?? 0 : 0);
+      if (!isNew || result.kind === "unknown" || (update.kind !== "put" && update.kind !== "transaction")) continue;
+      if (result.kind === "refused" && causeOfCode(result.code) === "no_room") continue;
       const id = this.#requestIds.get(String(update.session)) ?? "";
       const revision = revisionAt(instanceNumber, position);
       const after = afterUpdate(model, update, revision);
-      const name = `${describeEntry({ updates: [update] })} in instance ${instanceNumber}`;
+      const name = `${describeEntry({ operations: [update] })} in instance ${instanceNumber}`;
       if (applied !== (after !== null)) return violation(`${name} should ${applied ? "fail" : "succeed"}`);
       model = after ?? model;
       if (!applied || !this.#sent.has(id)) continue;

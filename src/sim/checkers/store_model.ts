@@ -1,6 +1,6 @@
 // A sequential specification of the built-in store. It shares no logic with the real one, and ignores size limits.
-import type { Update } from "../../store/entry.ts";
-import { MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import type { Put, Transaction } from "../../store/operations.ts";
+import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import type { SessionsState } from "../../store/sessions.ts";
 import { instanceOf, type KeyValue, type Step } from "../../store/steps.ts";
 import type { StoredLease } from "../../store/store.ts";
@@ -53,13 +53,18 @@ function isPartOf<Item extends object>(part: Item, whole: Item): boolean {
   return true;
 }
 
-/** Returns the state after an update; `null` if it fails. */
-export function afterUpdate(before: Model, update: Update, revision: number): Model | null {
-  const { key = "", value, expect, expectInstance } = update;
+/** Returns `null` if its condition does not hold. */
+function stepsOfPut(before: Model, { key, value, expect, expectInstance }: Put): readonly Step[] | null {
   const old = before.keys.find((item) => item.key === key);
   if (expect !== undefined && (old?.binary || expect !== (old?.value ?? null))) return null;
   if (expectInstance !== undefined && expectInstance !== old?.instanceNumber) return null;
-  const steps: readonly Step[] = update.steps ?? [value === null ? { op: "delete", key } : { op: "set", key, value }];
+  return [value === null ? { op: "delete", key } : { op: "set", key, value }];
+}
+
+/** Returns the state after an update; `null` if it fails. */
+export function afterUpdate(before: Model, update: Put | Transaction, revision: number): Model | null {
+  const steps = update.kind === "put" ? stepsOfPut(before, update) : update.steps;
+  if (steps === null) return null;
   const after = steps.reduce<Model | null>((model, step) => model && afterStep(model, step, revision), before);
   const holds = ({ keys }: Model, id: string) => keys.some(({ lease }) => lease === id);
   return after && {

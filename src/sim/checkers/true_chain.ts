@@ -1,4 +1,5 @@
-import type { ChainState, Snapshot } from "../../store/chain_state.ts";
+import type { MachineState } from "../../machine/run/machine_state.ts";
+import type { Snapshot } from "../../store/chain_state.ts";
 import type { Entry } from "../../store/entry.ts";
 import { instanceAfter } from "../../protocol/instance_numbers.ts";
 
@@ -20,7 +21,7 @@ export class TrueChain {
   #last: number;
 
   /** `state` is the state before instance `first`. */
-  constructor(readonly state: ChainState, first = 0) {
+  constructor(readonly state: MachineState, first = 0) {
     this.#last = first;
     this.#states.set(first, state.save());
   }

@@ -1,4 +1,4 @@
-import type { Update } from "../../store/entry.ts";
+import type { Update } from "../../store/operations.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Member } from "../../store/members.ts";

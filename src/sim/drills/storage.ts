@@ -1,5 +1,5 @@
 // Drills that fill the disks, the transfers and the session table.
-import type { Update } from "../../store/entry.ts";
+import type { ClientUpdate } from "../../protocol/requests.ts";
 import type { Step } from "../../store/steps.ts";
 import type { Drill } from "./drill.ts";
 
@@ -101,7 +101,7 @@ export function reuseRenewalSession(drill: Drill): void {
     if (drill.transact(first, { op: "check", key: "load" })?.outcome !== "chosen") break;
   }
   drill.wait(50);
-  const request = (sequence: number, command: Omit<Update, "session">) =>
+  const request = (sequence: number, command: Omit<ClientUpdate, "session">) =>
     ({
       operation: "propose",
       update: { ...command, session: [openedAt, "reused", sequence] },

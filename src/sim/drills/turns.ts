@@ -52,5 +52,5 @@ export function takeTurns(drill: Drill): void {
 export function nextTimer({ world }: Drill): string | undefined {
   const { store, now } = chainOf(world).state;
   const [first] = store === null ? [] : timersIn(store.rows);
-  return first !== undefined && first[0] <= now + SOON_MS ? first[1].timer : undefined;
+  return first !== undefined && first[0] <= now + SOON_MS ? first[1].key : undefined;
 }

@@ -2,7 +2,8 @@
 import type { NodeState } from "../../node/node_state.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 import { ChainState, type Snapshot } from "../../store/chain_state.ts";
-import { describeEntry, type Entry } from "../../store/entry.ts";
+import { describeEntry } from "../../store/entry_text.ts";
+import type { Entry } from "../../store/entry.ts";
 import { type Member, Members } from "../../store/members.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Bug } from "../bugs/bug.ts";
@@ -132,9 +133,9 @@ export function checkAgreement([first, ...others]: readonly Ballot[]): Violation
 
 /** Exactly once: no update is chosen by two instances. Each value is proposed for one instance only. */
 function checkExactlyOnce({ instanceNumber, entry }: Ballot, decisions: readonly Ballot[]): Violation | null {
-  const { updates }: Entry = JSON.parse(entry);
+  const { operations }: Entry = JSON.parse(entry);
   const before = decisions.find((one) => one.entry === entry && one.instanceNumber !== instanceNumber);
-  if (updates === undefined || before === undefined) return null;
+  if (operations === undefined || before === undefined) return null;
   const message = `instances ${before.instanceNumber} and ${instanceNumber} have both chosen ${formatEntry(entry)}`;
   return { kind: "exactly-once", message };
 }
@@ -150,10 +151,10 @@ function checkStorageIds(before: readonly Member[], after: readonly Member[]): V
 
 /** Validity: only a value that was proposed for an instance is chosen there. */
 function checkValidity({ instanceNumber, entry }: Ballot, { numbers }: Bounds): Violation | null {
-  const { lease, updates }: Entry = JSON.parse(entry);
-  const wasProposed = updates === undefined
+  const { lease, operations }: Entry = JSON.parse(entry);
+  const wasProposed = operations === undefined
     ? lease !== undefined && lease.node in numbers
-    : updates.every(({ value, session: [, storageId] }) => value === valueOf(storageId, instanceNumber));
+    : operations.every((put) => put.kind === "put" && put.value === valueOf(put.session[1], instanceNumber));
   if (wasProposed || instanceNumber === 0) return null;
   const message = `instance ${instanceNumber} chose ${formatEntry(entry)}, which nobody has wanted for it`;
   return { kind: "validity", message };

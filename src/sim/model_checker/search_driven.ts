@@ -1,5 +1,5 @@
 import { DisabledQuorumCheck } from "../bugs/connections.ts";
-import type { Entry } from "../../store/entry.ts";
+import type { EntryDraft } from "../../store/entry.ts";
 import { firstEntry } from "../../node/membership/bootstrap.ts";
 import { Heartbeats } from "../../node/membership/heartbeats.ts";
 import type { MemberChange, Members } from "../../store/members.ts";
@@ -49,10 +49,11 @@ class GeneratedUpdates extends PendingUpdates {
     if (this.node.name in this.plan.bounds.numbers) super.addChange(change);
   }
 
-  override nextEntry(members: Members): Entry {
+  override nextEntry(members: Members): EntryDraft {
     const { node: { instanceNumber, membership: { voter: { storageId } } }, plan: { removes: name } } = this;
     if (name !== undefined) this.addChange({ kind: "remove", name, instead: members.seatOf(name) });
-    const update = { value: valueOf(storageId, instanceNumber), session: [0, storageId, instanceNumber] } as const;
+    const session = [0, storageId, instanceNumber] as const;
+    const update = { kind: "put", session, key: "", value: valueOf(storageId, instanceNumber) } as const;
     return { ...super.nextEntry(members), updates: [update] };
   }
 }

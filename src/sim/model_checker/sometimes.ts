@@ -7,8 +7,8 @@ import { nodeOf, storageIdOf } from "./names.ts";
 
 /** Returns the node that proposed the entry. */
 function ownerOf(entry: string): string {
-  const { lease, updates }: Entry = JSON.parse(entry);
-  return updates?.[0] ? nodeOf(updates[0].session[1]) : lease?.node ?? "";
+  const { lease, operations }: Entry = JSON.parse(entry);
+  return operations?.[0] ? nodeOf(operations[0].session![1]) : lease?.node ?? "";
 }
 
 /** Returns whether the node's member list contains this storage ID. */

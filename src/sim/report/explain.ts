@@ -1,7 +1,7 @@
 // Explains from a trace why an instance was decided as it was.
 import type { Decision } from "../../protocol/status_reports.ts";
-import { describeEntry, type Entry } from "../../store/entry.ts";
-import { describeApplied } from "../../store/entry_text.ts";
+import { describeApplied, describeEntry } from "../../store/entry_text.ts";
+import type { Entry } from "../../store/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import {
   compareProposalIds,

@@ -1,7 +1,7 @@
 import { Random } from "../../machine/define/random.ts";
 import { type ClientRequest, OPEN_ID } from "../../protocol/requests.ts";
 import { batchCommand } from "../../machine/run/call.ts";
-import type { BatchCommand } from "../../store/entry.ts";
+import type { BatchCommand } from "../../store/operations.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { MAX_BATCH_BYTES } from "../../store/limits.ts";
 import { valueBytes } from "../../store/sizes.ts";

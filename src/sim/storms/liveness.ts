@@ -410,5 +410,5 @@ function acknowledgesWorkload({ to, content }: Datagram): boolean {
 
 function proposesTimer({ content }: Datagram): boolean {
   return content.kind === "peer" && content.message.type === "accept" &&
-    (content.message.value.updates ?? []).some(({ timer }) => timer !== undefined);
+    (content.message.value.operations ?? []).some(({ session }) => session === undefined);
 }

@@ -1,6 +1,6 @@
 import { standaloneOf } from "../../machine/define/standalone.ts";
 import { isExclusive, type Layout, parseLayout, versionIn } from "../../machine/deploys/layout.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { type DataModel, type PlannedStep, programOf, type Replicable } from "../../machine/program.ts";
 import type { Row } from "../../store/steps.ts";
 import { actionsOfAllBuilds } from "./action_samples.ts";

@@ -1,6 +1,5 @@
 import { Random } from "../../machine/define/random.ts";
-import type { Update } from "../../store/entry.ts";
-import type { ClientRequest } from "../../protocol/requests.ts";
+import type { ClientRequest, ClientUpdate } from "../../protocol/requests.ts";
 import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } from "../../store/steps.ts";
 import type { Store } from "../../store/store.ts";
 import type { Span } from "../faults/fault_profile.ts";
@@ -16,7 +15,7 @@ const PREFIXES = ["x/", "y/", "x/1"];
 const TTLS_MS = [30, 300, 2000];
 
 /** Draws an update when it is due, so that it can refer to the state at that time. `null` stands for a prefix read. */
-type Draw = (store: Store) => Omit<Update, "session"> | null;
+type Draw = (store: Store) => Omit<ClientUpdate, "session"> | null;
 
 /**
  * Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them.
@@ -90,7 +89,7 @@ export class StoreWorkload {
     this.schedule(atMs, { kind: "request", node: random.pick(nodes).name, request });
   }
 
-  #command(store: Store, atMs: number): Omit<Update, "session"> | null {
+  #command(store: Store, atMs: number): Omit<ClientUpdate, "session"> | null {
     const random = this.#random;
     if (random.chance(0.25)) return null;
     if (random.chance(0.15)) return this.#plainWrite(KEYS);
@@ -115,7 +114,7 @@ export class StoreWorkload {
     return { value: null, steps: [{ op: "grant", lease, ...options, endsWhenEmpty: random.chance(0.3) }, set] };
   }
 
-  #plainWrite(keys: readonly string[]): Omit<Update, "session"> {
+  #plainWrite(keys: readonly string[]): Omit<ClientUpdate, "session"> {
     return { key: this.#random.pick(keys), value: this.#random.chance(0.8) ? `w${this.#requests}` : null };
   }
 
@@ -145,7 +144,7 @@ export class StoreWorkload {
     return row === undefined ? step : { ...step, value: row[1], keepRevision: true };
   }
 
-  #renewal(lease: string, ttlMs: number, atMs: number): Omit<Update, "session"> {
+  #renewal(lease: string, ttlMs: number, atMs: number): Omit<ClientUpdate, "session"> {
     this.#renewLater(lease, ttlMs, atMs);
     return { value: null, steps: [{ op: "renew", lease }] };
   }

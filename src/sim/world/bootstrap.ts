@@ -1,7 +1,8 @@
 // The state files with which a run begins.
 import { Members } from "../../store/members.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import { ChainState, type Snapshot } from "../../store/chain_state.ts";
+import { MachineState } from "../../machine/run/machine_state.ts";
+import type { Snapshot } from "../../store/chain_state.ts";
 import type { Replicable } from "../../machine/program.ts";
 
 /**
@@ -16,7 +17,7 @@ export function bootstrappedStates(names: readonly string[], createMachine?: () 
   for (const name of names) {
     members.apply({ kind: "admit", name, address: name, memory: storageIdOf(name), instead: members.seatOf(name) }, 0);
   }
-  const state = new ChainState(members, createMachine?.());
+  const state = new MachineState(members, createMachine?.());
   state.apply({ clusterId: "first" }, 0);
   const snapshot = state.save();
   return statesOf(names, { wasMember: true, instanceNumber: 1, snapshot });

@@ -2,7 +2,7 @@
 import { SLOW_MS } from "../../machine/run/time_limit.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { NodeOptions } from "../../node/ports.ts";
-import { ChainState } from "../../store/chain_state.ts";
+import { MachineState } from "../../machine/run/machine_state.ts";
 import { Members } from "../../store/members.ts";
 import { BootstrapChecker } from "../checkers/bootstrap.ts";
 import { type CheckedCluster, ClustersChecker } from "../checkers/clusters.ts";
@@ -85,7 +85,7 @@ export function worldOf(
   const earlierMachines = subject.earlierBuilds?.map((build) => build.createMachine);
   const waitForAll = creation !== "request";
   const before = (names: readonly string[]) => {
-    const state = new ChainState(new Members(listOf(names)), createMachine?.(), maxSessions);
+    const state = new MachineState(new Members(listOf(names)), createMachine?.(), maxSessions);
     return isSmall ? withSmallLimits(state, crowded) : state;
   };
   const initial: ReadonlyMap<string, NodeState> = founded

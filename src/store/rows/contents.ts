@@ -19,9 +19,6 @@ import type { Row } from "../steps.ts";
 import { Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
-import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
-
-type MachineRows = Readonly<Record<"header" | "layout", string | undefined>>;
 
 /**
  * The keys and leases of the store, with their indexes and recent changes.
@@ -40,15 +37,12 @@ export class Contents {
   readonly #bytesByLease = new Map<string, number>();
   #delayedBytes = 0;
   #endedLeases = 0;
-  #machine: MachineRows | null = null;
   /** @internal The length of the longest value that this copy has held. */
   longestValue = 0;
-  /** @internal The number and size of the rows under `FAILED_PREFIX`. */
-  readonly failedTimers: { count: number; bytes: number } = { count: 0, bytes: 0 };
-  /** @internal Called for each timer that is added, also by a rollback. */
-  onTimerAdded: ((row: Row) => void) | null = null;
-  /** @internal Called for each row that is added or removed, also by a rollback. */
-  onRowChanged: ((key: string) => void) | null = null;
+  /**
+   * @internal They are called with 1 for each row that is added and -1 for each that is removed, also by a rollback.
+   */
+  readonly rowListeners: Set<(row: Row, sign: 1 | -1) => void> = new Set();
   /**
    * Called for each key and lease that is added or removed, with its size, which is negative for a removal.
    *
@@ -65,11 +59,6 @@ export class Contents {
   /** The size that counts towards the limit. */
   get bytes(): number {
     return this.rows.bytes + this.#delayedBytes;
-  }
-
-  /** @internal Every call of a machine reads these values several times. */
-  get machine(): MachineRows {
-    return this.#machine ??= { header: this.rows.get(MACHINE_PREFIX)?.[1], layout: this.rows.get(LAYOUT_KEY)?.[1] };
   }
 
   get liveLeases(): number {
@@ -102,11 +91,8 @@ export class Contents {
     const key = row[0];
     const bytes = rowBytes(row);
     this.observer?.(row, sign * bytes);
-    this.onRowChanged?.(key);
+    for (const listener of this.rowListeners) listener(row, sign);
     this.longestValue = Math.max(this.longestValue, row[1].length);
-    if (key === MACHINE_PREFIX || key === LAYOUT_KEY) this.#machine = null;
-    // Every item shares the start of the timers' prefixes, which makes comparing them slow.
-    if (key[MACHINE_PREFIX.length] === ".") this.#accountTimer(row, sign, bytes);
     const id = attributesOf(row).lease;
     if (id === undefined) return bytes;
     this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
@@ -114,13 +100,6 @@ export class Contents {
     if (this.keysByLease.has(id)) this.#bytesByLease.set(id, this.leasedBytes(id) + sign * (bytes + valueBytes(key)));
     else this.#bytesByLease.delete(id);
     return bytes;
-  }
-
-  #accountTimer(row: Row, sign: 1 | -1, bytes: number): void {
-    if (sign > 0 && row[0].startsWith(TIMER_PREFIX)) this.onTimerAdded?.(row);
-    if (!row[0].startsWith(FAILED_PREFIX)) return;
-    this.failedTimers.count += sign;
-    this.failedTimers.bytes += sign * bytes;
   }
 
   #accountLease(stored: StoredLease, sign: 1 | -1): number {
@@ -153,8 +132,7 @@ export class Contents {
 
   /**
    * Fills an empty store with the changes that `read` passes on. It is faster than `replay`, because it measures only
-   * failed timers and the rows with a lease. `bytes` is the size that was saved with the digest, so it is right if the
-   * sum is.
+   * the rows with a lease. `bytes` is the size that was saved with the digest, so it is right if the sum is.
    */
   load(bytes: number, read: (replay: (changes: readonly Change[]) => void) => void): void {
     const { rows } = this;
@@ -168,13 +146,12 @@ export class Contents {
         else {
           rows.write(change[0], change);
           this.longestValue = Math.max(this.longestValue, change[1].length);
-          if (attributesOf(change).lease !== undefined || change[0].startsWith(FAILED_PREFIX)) toMeasure.add(change[0]);
+          if (attributesOf(change).lease !== undefined) toMeasure.add(change[0]);
         }
       }
     });
     for (const row of toMeasure.values().map((key) => rows.get(key))) if (row !== undefined) this.#accountRow(row, 1);
     rows.finishWrites(bytes - this.#delayedBytes);
-    this.#machine = null;
   }
 
   /** Returns the sum that the digest would have after replaying these changes. */

@@ -11,6 +11,7 @@ import {
   revisionOf,
   type Row,
   type SetStep,
+  type Step,
   type Tombstone,
 } from "../steps.ts";
 
@@ -204,4 +205,9 @@ export const JOB_FLAGS = /^71(\d{5})(\d{5})(\d{3})$/;
 
 export function isElectionFlags(flags: string | undefined): boolean {
   return flags !== undefined && (flags === ELECTION_FLAGS || JOB_FLAGS.test(flags));
+}
+
+/** Returns whether a step belongs to a lock or an election, which a full store must not block. */
+export function usesReserve(step: Step): boolean {
+  return step.op === "set" && (step.lease !== undefined || step.ifLease !== undefined || isElectionFlags(step.flags));
 }

@@ -4,14 +4,21 @@ import { SortedMap } from "../../common/sorted_map.ts";
 /** Called with 1 for each item that is added and -1 for each that is removed. Returns its size. */
 export type Account<Item> = (item: Item, sign: 1 | -1) => number;
 
+/** A key's item at the last commit, its item now, and the size of that. */
+export interface Replacement<Item> {
+  readonly old: Item | undefined;
+  readonly item: Item | undefined;
+  readonly bytes: number;
+}
+
 /** A map of immutable items that tracks their size, and can undo its changes since the last commit. */
 export class Table<Item> {
   #items: SortedMap<Item>;
-  #replaced = new Map<string, Item | undefined>();
+  #replaced = new Map<string, Replacement<Item>>();
   #list: readonly Item[] | null = null;
   #bytes = 0;
-  /** @internal The size of the item from the last `put`. */
-  addedBytes = 0;
+  /** The size of the item from the last `put`. */
+  #addedBytes = 0;
   /** @internal */
   cache: RowCache<Item>;
 
@@ -45,8 +52,8 @@ export class Table<Item> {
     return this.#list ??= this.#items.toArray();
   }
 
-  /** The previous item of each key that changed since the last commit. */
-  get replaced(): ReadonlyMap<string, Item | undefined> {
+  /** The keys that were set since the last commit. */
+  get replaced(): ReadonlyMap<string, Replacement<Item>> {
     return this.#replaced;
   }
 
@@ -91,7 +98,9 @@ export class Table<Item> {
   /** Sets an item provisionally, or deletes it with `undefined`. */
   set(key: string, item: Item | undefined): void {
     const old = this.put(key, item);
-    if (old !== item && !this.#replaced.has(key)) this.#replaced.set(key, old);
+    if (old === item) return;
+    const known = this.#replaced.size === 0 ? undefined : this.#replaced.get(key);
+    this.#replaced.set(key, { old: known === undefined ? old : known.old, item, bytes: this.#addedBytes });
   }
 
   /** Sets or deletes an item for good, and returns the previous one. */
@@ -99,8 +108,8 @@ export class Table<Item> {
     const old = this.get(key);
     if (old === item) return old;
     if (old !== undefined) this.#bytes -= this.account(old, -1);
-    this.addedBytes = item === undefined ? 0 : this.account(item, 1);
-    this.#bytes += this.addedBytes;
+    this.#addedBytes = item === undefined ? 0 : this.account(item, 1);
+    this.#bytes += this.#addedBytes;
     this.write(key, item);
     this.#list = null;
     return old;
@@ -121,7 +130,7 @@ export class Table<Item> {
   }
 
   rollBack(): void {
-    for (const [key, old] of this.#replaced) this.put(key, old);
+    for (const [key, { old }] of this.#replaced) this.put(key, old);
     this.commit();
   }
 }

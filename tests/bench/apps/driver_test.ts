@@ -4,8 +4,6 @@ import { type Item, type OldOrder, type Order, PAGE_ITEMS } from "./data.ts";
 import type { Operations } from "./database.ts";
 import { Driver } from "./driver.ts";
 // CI type-checks what tests import. Importing only types loads neither the script nor its npm packages.
-import type {} from "./run.ts";
-import type {} from "./machines/converted_archive.ts";
 
 function memoryDatabase(): Operations {
   const accounts = new Map<string, number>();

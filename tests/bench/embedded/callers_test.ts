@@ -4,8 +4,6 @@ import type { Operations } from "../apps/database.ts";
 import { Callers } from "./callers.ts";
 import { type CallRow, ROWS } from "./rows.ts";
 // CI type-checks what tests import. Importing only types loads neither the scripts nor their npm packages.
-import type {} from "./process.ts";
-import type {} from "./run.ts";
 
 const rowWith = (text: string) => ROWS.find(({ title }) => title.includes(text)) as CallRow;
 const KNOWLEDGE = { balances: [5, 5], orders: 0, customers: 0 };

@@ -1,5 +1,4 @@
-import type { ClientResponse } from "../../../src/protocol/requests.ts";
-import type { Update } from "../../../src/store/entry.ts";
+import type { ClientResponse, ClientUpdate } from "../../../src/protocol/requests.ts";
 import { decodeDatagram, encodeResponses } from "../../../src/protocol/wire/datagram.ts";
 import { shortAnswer } from "../../../src/protocol/wire/large_answers.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -20,7 +19,7 @@ Deno.test("each kind of refusal reaches the client with its cause", () => {
   for (const one of [cluster, custom]) one.run(1000);
   cluster.propose("A", "x".repeat(200_000));
   cluster.run(100);
-  const propose = (id: string, command: Omit<Update, "session">) =>
+  const propose = (id: string, command: Omit<ClientUpdate, "session">) =>
     cluster.request("A", {
       operation: "propose",
       requestId: `+${id}`,

@@ -10,7 +10,7 @@ import type { Rows } from "../../../src/machine/run/workspace.ts";
 import { MAX_SHARED } from "../../../src/machine/actions/shared_claims.ts";
 import type { Claim } from "../../../src/machine/actions/worker_protocol.ts";
 import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
-import type { Output } from "../../../src/store/entry.ts";
+import type { Output } from "../../../src/store/operations.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
 import { LoopingCluster, MODES, spend } from "../machine_cluster.ts";

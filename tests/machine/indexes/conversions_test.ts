@@ -1,6 +1,6 @@
 // During a conversion, the entry of an item can change although its row does not.
 import { each } from "../../../src/machine/machine.ts";
-import { LAYOUT_KEY } from "../../../src/store/machine_keys.ts";
+import { LAYOUT_KEY } from "../../../src/machine/machine_keys.ts";
 import { assertEquals } from "../../assert.ts";
 import { MachineReplica } from "../machine_replica.ts";
 import { Board, boardWith } from "./boards.ts";

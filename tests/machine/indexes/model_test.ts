@@ -3,9 +3,9 @@ import { collection, each, machine, type MigrationStep, walk } from "../../../sr
 import { Random } from "../../../src/machine/define/random.ts";
 import { Overlay } from "../../../src/machine/run/commands/overlay.ts";
 import { IndexOverlay } from "../../../src/machine/indexes/layers.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/machine/machine_keys.ts";
 import { ReadSet } from "../../../src/machine/run/queries/read_set.ts";
-import type { Write } from "../../../src/store/entry.ts";
+import type { Write } from "../../../src/store/operations.ts";
 import { Contents } from "../../../src/store/rows/contents.ts";
 import { isBefore } from "../../../src/common/key_order.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";

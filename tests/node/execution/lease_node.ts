@@ -1,7 +1,8 @@
 // `LeaseExpiry` on a lone state, without messages or saves, so that tests can afford many leases.
 import type { ServingNode } from "../../../src/node/execution/serving_node.ts";
 import { LeaseExpiry } from "../../../src/node/execution/lease_expiry.ts";
-import type { Entry, Update } from "../../../src/store/entry.ts";
+import type { Entry } from "../../../src/store/entry.ts";
+import type { ClientUpdate } from "../../../src/protocol/requests.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import type { Store, StoredLease } from "../../../src/store/store.ts";
 import { assert } from "../../assert.ts";
@@ -19,7 +20,7 @@ export class LeaseNode {
   /** How often a lease was timed, in all and within one call. */
   visits = { total: 0, mostPerStep: 0 };
   /** Returns the update that clients are waiting for, if any. */
-  pending: () => Omit<Update, "session"> | null = () => null;
+  pending: () => Omit<ClientUpdate, "session"> | null = () => null;
   expiry!: LeaseExpiry;
   #timerAtMs = Infinity;
   #updates = 0;
@@ -61,7 +62,7 @@ export class LeaseNode {
     for (const { applied, result } of this.state.apply(entry, this.instanceNumber++)) assert(applied, result);
   }
 
-  entryOf(command: Omit<Update, "session">): Entry {
+  entryOf(command: Omit<ClientUpdate, "session">): Entry {
     return { updates: [{ ...command, session: [0, "s", ++this.#updates] }] };
   }
 

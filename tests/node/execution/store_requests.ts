@@ -1,7 +1,6 @@
 // Requests to the store of a virtual cluster.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import type { ClientRequest, ClientResponse } from "../../../src/protocol/requests.ts";
-import type { Update } from "../../../src/store/entry.ts";
+import type { ClientRequest, ClientResponse, ClientUpdate } from "../../../src/protocol/requests.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import { assertEquals } from "../../assert.ts";
 import { elect } from "../../support/masters.ts";
@@ -22,7 +21,7 @@ export function expect<Name extends ClientResponse["result"]>(cluster: VirtualCl
   return answers[0] as Extract<ClientResponse, { result: Name }>;
 }
 
-export function proposal(command: Omit<Update, "session">): Unnamed {
+export function proposal(command: Omit<ClientUpdate, "session">): Unnamed {
   return { operation: "propose", update: { ...command, session: [1, `s${++count}`, 1] }, timeoutMs };
 }
 

@@ -1,6 +1,6 @@
 // Transactions, lists and key leases, through the requests of a virtual cluster.
 import { Random } from "../../../src/machine/define/random.ts";
-import type { Update } from "../../../src/store/entry.ts";
+import type { ClientUpdate } from "../../../src/protocol/requests.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_ACTIVE_SESSION_BYTES, RENEWAL_RESERVE } from "../../../src/store/limits.ts";
 import type { SessionState } from "../../../src/store/sessions.ts";
 import type { Step } from "../../../src/store/steps.ts";
@@ -136,7 +136,7 @@ Deno.test("a full session table refuses new clients, but not the renewal of a le
   assertEquals(expect(cluster, "refused", send(cluster, { operation: "open" })).cause, "busy");
   const renew = () => {
     const { session } = expect(cluster, "opened", send(cluster, { operation: "open", renews: true }));
-    const update: Update = { value: null, steps: [{ op: "renew", lease: "l" }], session: [...session, 1] };
+    const update: ClientUpdate = { value: null, steps: [{ op: "renew", lease: "l" }], session: [...session, 1] };
     return expect(cluster, "proposed", send(cluster, { operation: "propose", update, timeoutMs })).outcome;
   };
   assertEquals(renew(), "chosen");

@@ -3,9 +3,9 @@ import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { PendingUpdates } from "../../../src/node/replication/pending_updates.ts";
-import type { Entry, Update } from "../../../src/store/entry.ts";
-import { footprintOf } from "../../../src/node/replication/footprint.ts";
-import { Forecast } from "../../../src/node/replication/forecast.ts";
+import type { Entry } from "../../../src/store/entry.ts";
+import type { ClientUpdate } from "../../../src/protocol/requests.ts";
+import { footprintOf, Forecast } from "../../../src/node/replication/conflicts.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
@@ -16,7 +16,7 @@ import { type Command, randomCommand, Replica, set } from "../../store/replica.t
 const transaction = (...steps: Step[]): Command => ({ value: null, steps });
 const acquire = (lease: string, key = "lock") => set(key, "", { lease, acquire: true });
 
-function entryOf({ state }: Replica, commands: readonly Command[]): readonly Update[] {
+function entryOf({ state }: Replica, commands: readonly Command[]): readonly ClientUpdate[] {
   const proposals = new PendingUpdates();
   proposals.forecast = () => Forecast.of(state);
   commands.forEach((command, index) => proposals.addForwarded({ ...command, session: [0, `${index}`, 1] }, 9));

@@ -1,5 +1,5 @@
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
-import type { Update } from "../../../src/store/entry.ts";
+import type { ClientUpdate } from "../../../src/protocol/requests.ts";
 import { IDLE_TIMEOUT_MS, OVERLOADED_IDLE_TIMEOUT_MS } from "../../../src/node/replication/idle_sessions.ts";
 import { jsonBytes, MAX_ACTIVE_SESSIONS, MAX_SESSIONS } from "../../../src/store/limits.ts";
 import type { ChainState, Snapshot } from "../../../src/store/chain_state.ts";
@@ -111,7 +111,7 @@ Deno.test("a snapshot with a full session table and a slice fits the message siz
   const state = emptyState();
   for (const [result, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
     for (let id = 0; id < MAX_ACTIVE_SESSIONS; id++) {
-      const update: Update = { value: "", session: [0, `${id}`, sequence] };
+      const update: ClientUpdate = { value: "", session: [0, `${id}`, sequence] };
       if (state.sessions.screen(update, 1) === null) state.sessions.record(update, 1, { applied: true, result });
     }
   }
@@ -140,8 +140,8 @@ function storms(restored: (state: Snapshot) => Snapshot): string[] {
     const random = new Random(seed);
     const steady = withTinyTable();
     let restarted = withTinyTable();
-    const sent: Update[] = [];
-    const outcomes = new Map<Update, boolean>();
+    const sent: ClientUpdate[] = [];
+    const outcomes = new Map<ClientUpdate, boolean>();
     for (let instance = 0; instance < 60; instance++) {
       const [openedAt, id] = instance > 0 && random.chance(0.5) ? random.pick(sent).session : [instance, `${instance}`];
       const session = [openedAt, id, 1 + sent.filter((update) => update.session[1] === id).length] as const;

@@ -1,5 +1,5 @@
 // Batching of updates into entries, and the size limits.
-import type { Update } from "../../../src/store/entry.ts";
+import type { ClientUpdate } from "../../../src/protocol/requests.ts";
 import { jsonBytes, MAX_DATAGRAM_BYTES, MAX_UPDATE_BYTES, tooLarge } from "../../../src/store/limits.ts";
 import { Members } from "../../../src/store/members.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
@@ -13,15 +13,15 @@ const CHARACTERS = ["a", '"', "\\", "\u0001", "\ud800", "\u00e9", "\u20ac", "\u{
 
 const MEMBERS = new Members([["A", "A"], ["B", "B"], ["C", "C"]]);
 
-function update(value: string, more: Partial<Update> = {}): Update {
+function update(value: string, more: Partial<ClientUpdate> = {}): ClientUpdate {
   return { value, session: [0, value.slice(0, 8), 1], ...more };
 }
 
-function waitingFor(update: Update, requestId: string): Proposal {
+function waitingFor(update: ClientUpdate, requestId: string): Proposal {
   return { update, bytes: jsonBytes(update), asker: { address: "", requestId }, deadlineMs: 9 };
 }
 
-function waiting(...updates: Update[]): PendingUpdates {
+function waiting(...updates: ClientUpdate[]): PendingUpdates {
   const proposals = new PendingUpdates();
   for (const update of updates) {
     assert(proposals.add(waitingFor(update, "r")));

@@ -7,10 +7,10 @@ import { START_NOTICE } from "../../../src/server/logs/start_filter.ts";
 import { eventFields, logLine } from "../../../src/server/http/event_json.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { FollowingNode, MasterNode, PlainNode } from "../../../src/mod.ts";
-import { LIVE_CHECK, PING } from "../../../src/protocol/requests.ts";
-import { describeApplied } from "../../../src/store/entry_text.ts";
+import { type ClientUpdate, LIVE_CHECK, PING } from "../../../src/protocol/requests.ts";
+import { describeApplied, describeEntry } from "../../../src/store/entry_text.ts";
 import { ChainState } from "../../../src/store/chain_state.ts";
-import { describeEntry, type Entry, type Update } from "../../../src/store/entry.ts";
+import type { Entry } from "../../../src/store/entry.ts";
 import { Members } from "../../../src/store/members.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { FakeSystem } from "../../system/platform/fake_system.ts";
@@ -207,14 +207,14 @@ Deno.test("the console and explain show a condition, and that the update had no 
   }
 });
 
-function applied(updates: readonly Update[]) {
+function applied(updates: readonly ClientUpdate[]) {
   const entry = { updates };
   return { entry, results: new ChainState(new Members(new Map([["A", "a"]]))).apply(entry, 5) };
 }
 
 Deno.test("the JSON log says for each update why it had no effect", () => {
-  const first: Update = { value: "a", expect: null, session: [0, "s", 2] };
-  const late: Update = { value: "old", session: [0, "s", 1] };
+  const first: ClientUpdate = { value: "a", expect: null, session: [0, "s", 2] };
+  const late: ClientUpdate = { value: "old", session: [0, "s", 1] };
   const { entry, results } = applied([first, first, late, { key: "*", value: "b", session: [0, "t", 1] }]);
   assertEquals(eventFields({ kind: "chosen", instanceNumber: 5, entry, results }).no_effect, [
     null,

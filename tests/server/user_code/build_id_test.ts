@@ -1,7 +1,7 @@
 // The build ID that `paxos serve` gives a file. The layout shows it while a migration is halted.
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
-import { LAYOUT_KEY } from "../../../src/store/machine_keys.ts";
+import { LAYOUT_KEY } from "../../../src/machine/machine_keys.ts";
 import { parseLayout } from "../../../src/machine/deploys/layout.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertNotEquals } from "../../assert.ts";

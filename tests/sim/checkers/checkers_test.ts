@@ -1,5 +1,5 @@
 // Feeds each checker violating runs and similar valid ones.
-import { ChainState } from "../../../src/store/chain_state.ts";
+import { MachineState } from "../../../src/machine/run/machine_state.ts";
 import type { Entry } from "../../../src/store/entry.ts";
 import { Members } from "../../../src/store/members.ts";
 import type { ChainMessage } from "../../../src/protocol/messages.ts";
@@ -33,8 +33,8 @@ const promise = (number: number, node: string): ChainMessage => (
 );
 
 /** The state after choosing these values in order, from instance 0 on. All seats are filled. */
-function stateAfter(...values: string[]): ChainState {
-  const state = new ChainState(new Members([]));
+function stateAfter(...values: string[]): MachineState {
+  const state = new MachineState(new Members([]));
   state.restore(bootstrappedStates(["A", "B", "C"]).get("A")!.snapshot);
   for (const [instance, value] of values.entries()) state.apply(entryOf(value), instance);
   return state;
@@ -132,7 +132,7 @@ Deno.test("the agreement checker counts a vote that was saved but not sent befor
   assertViolation(agreement.survived("C", ofC), "agreement", "decided twice");
 });
 
-const emptyChain = () => new TrueChain(new ChainState(new Members(["A", "B", "C"].map((name) => [name, name]))));
+const emptyChain = () => new TrueChain(new MachineState(new Members(["A", "B", "C"].map((name) => [name, name]))));
 
 Deno.test("the agreement checker counts no vote in a seat without a storage ID", () => {
   const agreement = new AgreementChecker(emptyChain());

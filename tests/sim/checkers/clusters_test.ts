@@ -1,5 +1,5 @@
 // The rules for several clusters on one network, and for their creation.
-import { ChainState } from "../../../src/store/chain_state.ts";
+import { MachineState } from "../../../src/machine/run/machine_state.ts";
 import { firstEntry } from "../../../src/node/membership/bootstrap.ts";
 import type { NodeState } from "../../../src/node/node_state.ts";
 import { Members } from "../../../src/store/members.ts";
@@ -9,7 +9,7 @@ import { TrueChain } from "../../../src/sim/checkers/true_chain.ts";
 import { assertEquals } from "../../assert.ts";
 
 const nameOf = (storageId: string): string => storageId[0]!.toUpperCase();
-const emptyState = (names: readonly string[]) => new ChainState(new Members(names.map((name) => [name, name])));
+const emptyState = (names: readonly string[]) => new MachineState(new Members(names.map((name) => [name, name])));
 
 /** Returns the state of a disk after instance 0 of the cluster with these storage IDs. */
 function stateOf(memory: string, seats: readonly string[]): NodeState {

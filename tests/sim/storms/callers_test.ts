@@ -1,4 +1,4 @@
-import { LAYOUT_KEY } from "../../../src/store/machine_keys.ts";
+import { LAYOUT_KEY } from "../../../src/machine/machine_keys.ts";
 import { findBug } from "../../../src/sim/bugs/index.ts";
 import { nodeWithProgram } from "../../../src/sim/bugs/migrations.ts";
 import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";

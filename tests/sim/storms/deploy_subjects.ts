@@ -9,7 +9,7 @@ import type { Checker, Running, Witness } from "../../../src/sim/checkers/checke
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import type { ChainState } from "../../../src/store/chain_state.ts";
+import type { MachineState } from "../../../src/machine/run/machine_state.ts";
 import { IDEMPOTENCY_TTL_MS, RepeatedKeys } from "./repeated_keys.ts";
 import { queryState } from "../../support/queries.ts";
 
@@ -125,7 +125,7 @@ export class BankChecker implements Checker {
     return null;
   }
 
-  #noteIndexes({ dataVersion: data, indexes: indexes }: ChainState): void {
+  #noteIndexes({ dataVersion: data, indexes: indexes }: MachineState): void {
     for (const { isBuilding, backlog } of indexes!.all) {
       if (backlog === 0) continue;
       if (isBuilding) this.seen.add("a write behind a build");

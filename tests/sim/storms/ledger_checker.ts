@@ -1,10 +1,10 @@
 // Compares the ledger of caller_subjects.ts with a model without versions, in which every payment is one euro.
-import { TIMER_PREFIX } from "../../../src/store/machine_keys.ts";
+import { TIMER_PREFIX } from "../../../src/machine/machine_keys.ts";
 import { isMaintenance, isMigration } from "../../../src/machine/run/maintenance_updates.ts";
 import type { Effect } from "../../../src/node/ports.ts";
 import { callOf, isCommand } from "../../../src/machine/run/call.ts";
-import type { ChainState } from "../../../src/store/chain_state.ts";
-import type { UpdateResult } from "../../../src/store/sessions.ts";
+import type { MachineState } from "../../../src/machine/run/machine_state.ts";
+import type { OperationResult } from "../../../src/store/operations.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { compare } from "./deploy_subjects.ts";
@@ -46,7 +46,7 @@ export class LedgerChecker implements Checker {
     return null;
   }
 
-  #apply(model: Model, { update, applied, code, result }: UpdateResult, data: Data | undefined): Violation | null {
+  #apply(model: Model, { update, applied, code, result }: OperationResult, data: Data | undefined): Violation | null {
     if (isMigration(update) && result?.includes("unexpected name") && data?.version === 2) this.seen.add("a halt");
     if (applied && update.value?.includes(".migrate.handOver")) this.seen.add("a takeover");
     const { unbound: call, binding } = callOf(update);
@@ -90,7 +90,7 @@ export class LedgerChecker implements Checker {
     return null;
   }
 
-  #checkQueries(name: string, state: ChainState, { euros, visits }: Model): Violation | null {
+  #checkQueries(name: string, state: MachineState, { euros, visits }: Model): Violation | null {
     const balances = CALL_UNITS.map((unit, version) => [`["balances"]@${version}`, listed(euros, unit)] as const);
     for (const [query, expected] of [...balances.slice(1), ['["visits"]@1', listed(visits)] as const]) {
       try {

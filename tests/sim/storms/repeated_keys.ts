@@ -1,4 +1,4 @@
-import type { UpdateResult } from "../../../src/store/sessions.ts";
+import type { OperationResult } from "../../../src/store/operations.ts";
 import { unbatched } from "../../../src/sim/checkers/batches.ts";
 
 /** Outlasts the days by which the hosts' clocks differ, because `RepeatedKeys` does not model the expiry of answers. */
@@ -10,7 +10,7 @@ export class RepeatedKeys {
   readonly #firstUses = new Map<string, string>();
 
   /** Returns the results of an instance's single commands, without those repeats. Call it in the chain's order. */
-  withoutRepeats(instanceNumber: number, results: readonly UpdateResult[]): UpdateResult[] {
+  withoutRepeats(instanceNumber: number, results: readonly OperationResult[]): OperationResult[] {
     return unbatched(results).filter(({ update: { idempotencyKey }, applied, isNew }, position) => {
       if (idempotencyKey === undefined || !applied || !isNew) return true;
       const place = `${instanceNumber}.${position}`;

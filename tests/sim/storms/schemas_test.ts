@@ -43,7 +43,7 @@ class SkipsTrial extends Rollout {
 class IgnoresEarlierCommands extends FollowingNode {
   constructor(options: NodeOptions) {
     super(options);
-    const program = this.state.runner.program!;
+    const program = this.state.program!;
     const { command } = program;
     program.command = (keys, ...rest) => command(Object.assign(keys, { indexes: this.state.indexes }), ...rest);
   }

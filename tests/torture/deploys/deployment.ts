@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
 import { type Layout, parseLayout, versionIn } from "../../../src/machine/deploys/layout.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../src/machine/machine_keys.ts";
 import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess } from "../../support/paxos_process.ts";

@@ -1,7 +1,7 @@
 // The scenarios of indexes.ts.
 import assert from "node:assert/strict";
 import { encodeKey } from "../../../src/machine/define/key_encoding.ts";
-import { MACHINE_PREFIX } from "../../../src/store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../src/machine/machine_keys.ts";
 import { until } from "../../support/until.ts";
 import { awaitService } from "./load.ts";
 import { connectShop } from "./model.ts";

@@ -117,8 +117,8 @@ export class LiveCluster {
     const text = rest.description ?? "";
     this.#say(`${node} learns that @${instanceNumber} chose ${text}`);
     if (this.#decided.some((decision) => decision.instanceNumber === instanceNumber)) return;
-    const applied = entry.updates?.findLast((_, position) => reasons?.[position] === null);
-    const drink = applied?.value ?? null;
+    const applied = entry.operations?.findLast((_, position) => reasons?.[position] === null);
+    const drink = applied?.kind === "put" ? applied.value : null;
     const decision = { instanceNumber, text, drink, lease: leaseIn(entry), majority: [] };
     const all = [...this.#decided, decision].sort((a, b) => a.instanceNumber - b.instanceNumber);
     // Of a series of renewals, only the ends are kept, or they would soon push out every value.

@@ -1,5 +1,6 @@
 // Derives the displayed state of a node from its simulated host.
 import { wholeStateOf } from "../../../sim/world/logging.ts";
+import { itemsOf } from "../../../store/entry_text.ts";
 import type { Entry } from "../../../store/entry.ts";
 import type { NodeState } from "../../../node/node_state.ts";
 import type { Row } from "../../../store/steps.ts";
@@ -11,15 +12,16 @@ import type { Decided, DiskView, Drink, NodeView, Tally } from "./moment.ts";
 /** Returns the new value of an entry, given the state `before`; `null` if it writes nothing. */
 export function drinkOf(entry: Entry | null, before: string | null): string | null {
   let written: string | null = null;
-  for (const { expect, value } of entry?.updates ?? []) {
-    if (expect === undefined || expect === (written ?? before)) written = value;
+  for (const item of itemsOf(entry ?? {})) {
+    if (item.kind === "put" && (item.expect === undefined || item.expect === (written ?? before))) written = item.value;
   }
   return written;
 }
 
 /** Returns a text such as "lease B"; `null` unless the entry only grants or renews a lease. */
-export function leaseIn({ lease, updates = [], members = [] }: Entry): string | null {
-  return lease !== undefined && updates.length === 0 && members.length === 0 ? `lease ${lease.node}` : null;
+export function leaseIn(entry: Entry): string | null {
+  const { lease, members = [] } = entry;
+  return lease !== undefined && itemsOf(entry).length === 0 && members.length === 0 ? `lease ${lease.node}` : null;
 }
 
 /** Returns the most recently written value in a snapshot of the key-value store. */

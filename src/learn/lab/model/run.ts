@@ -5,7 +5,7 @@ import { letterOf, type Schedule } from "../../../sim/shrink/schedule.ts";
 import type { Scheduler } from "../../../sim/world/events.ts";
 import { World } from "../../../sim/world/world.ts";
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
-import { describeEntry } from "../../../store/entry.ts";
+import { describeEntry } from "../../../store/entry_text.ts";
 import { Flights } from "./flights.ts";
 import { chainAfter, drinkOf, leaseIn, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";

@@ -1,6 +1,6 @@
-import type { Update } from "../../../store/entry.ts";
-import type { UpdateResult } from "../../../store/sessions.ts";
-import { callOf, isCommand } from "../call.ts";
+import { type Invocation, isInvocation, type OperationResult } from "../../../store/operations.ts";
+import { callOf } from "../call.ts";
+import type { Item } from "./entry_run.ts";
 import type { Scheduler } from "../scheduler.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
 
@@ -26,32 +26,33 @@ export class EntryOrder {
   ) {}
 
   /** The sort is stable, so plain writes keep the order that their conditions need (C5 in safety.md). */
-  arrange(updates: readonly Update[], background: readonly Update[]): readonly Update[] {
-    this.#arranged = updates.length + background.length;
-    if (background.length === 0 && !this.#isContended) return updates;
-    const ranked = [...updates, ...background].map((update) => ({ update, rank: this.#rankOf(update) }));
-    return ranked.sort((a, b) => a.rank - b.rank).map(({ update }) => update);
+  arrange(selected: readonly Item[], due: readonly Item[]): readonly Item[] {
+    this.#arranged = selected.length + due.length;
+    if (due.length === 0 && !this.#isContended) return selected;
+    const ranked = [...selected, ...due].map((item) => ({ item, rank: this.#rankOf(item) }));
+    return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
   }
 
   /** Call this after each entry, whoever has proposed it. */
-  applied(results: readonly UpdateResult[]): void {
+  applied(results: readonly OperationResult[]): void {
     const { sizes, replication: { proposals } } = this.node;
     if (results.length === 0) return;
-    const calls = results.filter(({ update }) => isCommand(update));
-    this.#writesGoFirst = calls.length > 0;
-    for (const { update } of calls) this.scheduler.endTurn(callOf(update));
-    const last = calls.at(-1)?.update;
+    let last: Invocation | undefined;
+    for (const { operation } of results) {
+      if (operation.kind === "commit") this.scheduler.endTurn(callOf(last = operation.call));
+    }
+    this.#writesGoFirst = last !== undefined;
     // An entry is filled from the front of the queue. If the queue exceeds one entry, the backlog of one token could
     // keep the updates of other tokens out of it.
-    const mayHideOthers = last?.token !== undefined && proposals.bytes > sizes.entry;
+    const mayHideOthers = last !== undefined && callOf(last).token !== undefined && proposals.bytes > sizes.entry;
     const wasHeavy = last !== undefined && this.scheduler.yields(callOf(last));
     this.#isContended = results.length < this.#arranged || wasHeavy || mayHideOthers;
     if (this.#isContended && last !== undefined) proposals.sort((update) => this.#rankOf(update));
     this.#arranged = 0;
   }
 
-  #rankOf(update: Update): number {
-    if (isCommand(update)) return this.scheduler.rankOf(callOf(update));
+  #rankOf(item: Item): number {
+    if (isInvocation(item)) return this.scheduler.rankOf(callOf(item));
     return this.#writesGoFirst ? Number.MIN_SAFE_INTEGER : 0;
   }
 }

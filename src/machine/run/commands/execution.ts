@@ -1,5 +1,5 @@
-// Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has
-// exactly the state to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command
+// Runs the calls of this node's entry, and turns them into commits. Only one instance is open, so the proposer has
+// exactly the state to which the entry will be applied. Replicas apply the commits, and so agree whatever a command
 // does.
 //
 // A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore
@@ -13,31 +13,46 @@
 //   `untilMs`.
 // - Stale: it is slow, and the machine's state has changed since. Only its last command keeps the priority, and is run
 //   again. If that command's argument was cut, the entry's own updates run instead.
-//
-// `invariants.ts` states what must hold for every run.
+import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { CommandRun } from "../../../protocol/messages.ts";
 import type { Entry } from "../../../store/entry.ts";
-import { isCommand } from "../call.ts";
-import { footprintOf } from "../../../node/replication/footprint.ts";
-import { hasEnded } from "../../timers/timer_rows.ts";
-import type { UpdateResult } from "../../../store/sessions.ts";
-import { outputBytes } from "../../../store/sizes.ts";
-import { EntryOrder } from "./entry_order.ts";
-import { Reservation } from "./reservation.ts";
+import { isConditional } from "../../../store/conditions.ts";
+import { excerptOf, MAX_CHANGE_BYTES, SMALL_BYTES, USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
+import { type Commit, isInvocation, type Operation, type OperationResult } from "../../../store/operations.ts";
+import type { Refusal } from "../../../store/refusals.ts";
+import { outputBytes, updateBytes } from "../../../store/sizes.ts";
+import { looksBuiltIn } from "../built_ins.ts";
+import { callOf } from "../call.ts";
+import type { MachineNode } from "../runtime_node.ts";
 import type { Scheduler } from "../scheduler.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "../time_limit.ts";
-import type { CommandSource } from "./command_source.ts";
-import { EntryRun, type RunParts } from "./entry_run.ts";
-import { assertComplete, assertCurrent, assertNoEffect } from "./invariants.ts";
-import { cutLongArguments } from "./long_arguments.ts";
-import type { FreeSpace, RuntimeNode } from "../runtime_node.ts";
-import { USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
+import { Commits, refusalOfWrite, type SpaceLimit } from "./commits.ts";
+import { EntryOrder } from "./entry_order.ts";
+import { type CommandSource, type Done, EntryRun, type Item, type RunParts } from "./entry_run.ts";
+import { failed } from "./outputs.ts";
+import { Reservation } from "./reservation.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. Long enough for an election. */
 const PRIORITY_MS = 10_000;
 
 /**
- * Completes this node's entries with the outputs of their commands.
+ * What the node has selected for an entry, and the limits that it sets.
+ *
+ * @internal
+ */
+export interface Selection {
+  readonly items: readonly Item[];
+  /** The size at which the entry is full. */
+  readonly maxBytes: number;
+  readonly spaceLimit: SpaceLimit | null;
+  /** Returns why no quorum can save writes of this size; `null` if one can. */
+  readonly refusalToSave: (bytes: number) => Refusal | null;
+}
+
+type Run = CommandRun & Readonly<{ reserves?: boolean }>;
+
+/**
+ * Gives this node's entries their operations.
  *
  * @internal
  */
@@ -49,33 +64,49 @@ export class Execution implements RunParts {
    * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority. Only a slow run is kept beyond
    * its instance.
    */
-  #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
+  #last: Readonly<{ run: CommandRun; untilMs: number; clusterId: string | undefined }> | null = null;
 
-  constructor(
-    readonly node: RuntimeNode,
-    readonly room: FreeSpace,
-    readonly timeLimit: TimeLimit,
-    readonly scheduler: Scheduler,
-  ) {
+  constructor(readonly node: MachineNode, readonly timeLimit: TimeLimit, readonly scheduler: Scheduler) {
     this.#order = new EntryOrder(node, scheduler);
     this.reservation = new Reservation(node);
   }
 
-  /** Adds the outputs to this node's own entry. */
-  complete(entry: Entry, maxBytes: number, source: CommandSource): Entry {
-    const { state } = this.node;
+  /** Returns the entry with the operations for the first of the selected items, and for the calls that are due. */
+  complete(entry: Entry, selection: Selection, source: CommandSource): Entry {
+    const { name, instanceNumber, state } = this.node;
     const now = Math.max(entry.now ?? 0, state.now);
-    if (entry.updates === undefined) return entry;
-    // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
-    const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
-    const updates = isForExpiries
-      ? []
-      : this.#order.arrange(entry.updates, source.due(now, maxBytes, entry.updates.length));
-    if (!updates.some(isCommand)) return { ...entry, updates };
-    const run = this.#runFor({ ...entry, updates }, now, maxBytes, source);
-    assertCurrent(this.node, run.instanceNumber);
-    const done = { ...entry, ...cutLongArguments(this.node, run), ...(run.now > now && { now: run.now }) };
-    return run.reserves ? { ...done, reservedBy: this.node.name } : done;
+    const selected = selection.items.map((item) => this.#screen(item));
+    // `LeaseExpiry` has removed the updates to leave space for its expiries, so timers must not fill that space.
+    const isForExpiries = selected.length === 0 && entry.expired !== undefined;
+    const due = isForExpiries ? [] : source.due(now, selection.maxBytes, selected.length);
+    const items = this.#order.arrange(selected, due);
+    if (!items.some(isInvocation)) return { ...entry, operations: items as readonly Operation[] };
+    const run = this.#runFor(entry, { ...selection, items }, now, source);
+    // C11 of safety.md. Replicas cannot check a commit, and would all apply a wrong one.
+    const isCurrent = run.instanceNumber === instanceNumber ||
+      (run.instanceNumber < instanceNumber && state.changedIn < run.instanceNumber);
+    invariant(isCurrent, "an output is proposed only for the state on which its command ran");
+    // The run keeps the whole texts, because a slow command may have to run again.
+    const operations = run.operations.map((one) => one.kind === "commit" && this.#shouldCut(one) ? cut(one) : one);
+    return { ...entry, operations, ...(run.now > now && { now: run.now }), ...(run.reserves && { reservedBy: name }) };
+  }
+
+  /** Replaces a write that would bypass the machine. */
+  #screen(item: Item): Item {
+    if (item.kind !== "put" && item.kind !== "transaction") return item;
+    const refusal = refusalOfWrite(item, this.node.state.data);
+    return refusal === null ? item : { kind: "rejection", session: item.session, refusal };
+  }
+
+  /** Returns whether the machine has asked to keep this long argument out of entries. */
+  mayCut(item: Item): boolean {
+    return this.node.state.program.cutsLongArguments && item.kind === "command" && item.text.length > SMALL_BYTES &&
+      !looksBuiltIn(callOf(item));
+  }
+
+  /** The node that answers the client looks an unknown name up in its own build, so it must parse that call. */
+  #shouldCut({ call, failure }: Commit): boolean {
+    return this.mayCut(call) && failure?.code !== "unknown_name";
   }
 
   /** Returns whether the machine's state is the one that it had in an instance. */
@@ -86,74 +117,120 @@ export class Execution implements RunParts {
   /** The run to propose before any other command. */
   get #priorityRun(): CommandRun | null {
     const { env, instanceNumber, state: { clusterId, sessions, store } } = this.node;
-    const last = this.#last;
-    if (last === null || last.clusterId !== clusterId) return null;
-    if (env.now() >= last.untilMs) return last.instanceNumber === instanceNumber ? last : null;
-    const update = last.updates.at(-1)!;
-    const isOpen = update.timer ? !hasEnded(store.rows, update) : sessions.resultOf(update, instanceNumber) === null;
-    return isOpen ? last : null;
+    if (this.#last === null || this.#last.clusterId !== clusterId) return null;
+    const { run, untilMs } = this.#last;
+    if (env.now() >= untilMs) return run.instanceNumber === instanceNumber ? run : null;
+    const last = lastItemOf(run);
+    if (last.kind === "maintenance") return run;
+    const isOpen = last.kind === "timer"
+      ? store.rows.get(last.key) !== undefined
+      : sessions.resultOf(last, instanceNumber) === null;
+    return isOpen ? run : null;
   }
 
-  #runFor(
-    entry: Entry,
-    entryNow: number,
-    maxBytes: number,
-    source: CommandSource,
-  ): CommandRun & { reserves?: boolean } {
-    const { instanceNumber, state } = this.node;
+  #runFor(entry: Entry, selection: Selection, entryNow: number, source: CommandSource): Run {
+    const { instanceNumber, state: { store } } = this.node;
     let waiting = this.#priorityRun;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
-    if (waiting !== null && source.refusalOf(waiting.updates.at(-1)!) !== null) waiting = null;
+    const last = waiting && lastItemOf(waiting);
+    if (last !== null && isInvocation(last) && source.refusalOf(last) !== null) waiting = null;
     // A peer's timer may not be due by this node's clock.
     const now = Math.max(entryNow, waiting?.now ?? 0);
-    const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
-    const job = { entry: { ...entry, updates }, source, now, maxBytes, mayReserve: waiting === null };
-    const { tookMs, reserves, ...done } = assertNoEffect(state, () => new EntryRun(this, job).run());
-    const run = { instanceNumber, now, ...done };
-    assertComplete(this.node, run);
-    if (run.updates.length === 0) return { ...run, reserves };
-    // Sending a large output to the peers takes time too, so the threshold for sharing a run grows with its size.
-    const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
-    const shared = isSlow ? this.#forLaterInstances(run) : null;
-    this.#rememberRun(shared ?? run, shared !== null);
-    if (shared !== null) {
-      tellPeers(this.node, { type: "slow_run", instanceNumber: this.node.instanceNumber, run: shared });
+    const items = waiting === null || "isCut" in waiting.operations.at(-1)! ? selection.items : [last!];
+    const entryRun = new EntryRun(this, {
+      items,
+      source,
+      now,
+      maxBytes: selection.maxBytes,
+      lacksSpace: selection.spaceLimit !== null,
+      hasLease: entry.lease !== undefined,
+      mayReserve: waiting === null,
+    });
+    const before = store.rows.sum;
+    const done = entryRun.run();
+    invariant(store.rows.sum === before, "a run leaves the replicated state as it was");
+    const run = { instanceNumber, now, operations: this.#commit(done, selection, now), reserves: entryRun.reserves };
+    if (run.operations.length > 0) this.#keep(run, entryRun.tookMs);
+    return run;
+  }
+
+  #commit(done: readonly Done[], { spaceLimit, refusalToSave }: Selection, now: number): Operation[] {
+    const { data, quota } = this.node.state;
+    const commits = new Commits(data, quota, now, spaceLimit);
+    const operations: Operation[] = [];
+    for (const item of done) {
+      if (item.kind !== "ran") {
+        operations.push(item);
+        continue;
+      }
+      // Proposers would keep adopting an entry that cannot be saved or sent. Only the last call can be that large,
+      // because a large one ends its entry.
+      const { call, output } = item;
+      const bytes = item === done.at(-1) ? outputBytes(output) : 0;
+      const refusal = bytes > 0 && output.writes.some(([, value]) => value !== null) ? refusalToSave(bytes) : null;
+      const commit = commits.add(call, refusal === null ? output : failed(refusal));
+      const isTooLarge = bytes > 0 && refusal === null && bytes + updateBytes(call) > MAX_CHANGE_BYTES;
+      operations.push(isTooLarge || output.folded !== undefined ? cut(commit) : commit);
+      if (commit.failure !== output.failure) break;
     }
-    return { ...run, reserves };
+    return operations;
   }
 
-  /**
-   * Leaves out the conditional writes, because those that are sure to fail now may succeed later (C5 in safety.md).
-   * Returns `null` if nothing remains.
-   */
-  #forLaterInstances(run: CommandRun): CommandRun | null {
-    const stays = run.updates.map((update) => isCommand(update) || !footprintOf(update).isConditional);
-    const select = <T>(items: readonly T[]): T[] => items.filter((_, index) => stays[index]);
-    return stays.includes(true) ? { ...run, updates: select(run.updates), outputs: select(run.outputs) } : null;
+  /** Remembers this node's run, and shares it if it was slow. */
+  #keep({ instanceNumber, now, operations }: CommandRun, tookMs: number): void {
+    const last = operations.at(-1)!;
+    // Sending a large output to the peers takes time too, so the threshold for sharing a run grows with its size.
+    const isSlow = tookMs >= SLOW_MS &&
+      tookMs >= SLOW_MS + Math.floor((last.kind === "commit" ? outputBytes(last) : 0) / USUAL_BYTES_PER_MS);
+    // Conditional writes that are sure to fail now may succeed in a later instance (C5 in safety.md).
+    const lasting = isSlow ? operations.filter((operation) => !isConditional(operation)) : [];
+    if (lasting.length === 0) return this.#remember({ instanceNumber, now, operations }, false);
+    const run = { instanceNumber, now, operations: lasting };
+    this.#remember(run, true);
+    tellPeers(this.node, { type: "slow_run", instanceNumber, run });
   }
 
-  #rememberRun(run: CommandRun, isSlow: boolean): void {
-    const { env, state: { clusterId, runner } } = this.node;
+  #remember(run: CommandRun, isSlow: boolean): void {
+    const { env, state: { clusterId, program } } = this.node;
     // The node's clock is frozen during a step, so it does not include the time of the run.
-    const untilMs = isSlow ? env.now() + 2 * runner.timeLimitMs + PRIORITY_MS : -Infinity;
-    this.#last = { ...run, untilMs, clusterId };
+    const untilMs = isSlow ? env.now() + 2 * program.timeLimitMs + PRIORITY_MS : -Infinity;
+    this.#last = { run, untilMs, clusterId };
   }
 
   /** Records a peer's slow run. Of two, the one from the later instance is kept, because the other may be stale. */
   receive(run: CommandRun): void {
     this.reservation.end();
-    if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
-    if (run.instanceNumber >= (this.#priorityRun?.instanceNumber ?? 0)) this.#rememberRun(run, true);
+    if (run.operations.length === 0) return;
+    if (run.instanceNumber >= (this.#priorityRun?.instanceNumber ?? 0)) this.#remember(run, true);
   }
 
   /** Call this after each entry. */
-  applied(entry: Entry, results: readonly UpdateResult[]): void {
-    const last = this.#priorityRun?.updates.at(-1);
-    // `#priorityRun` cannot always tell from the state that the run's last update was chosen: a timer that lacks room
+  applied(entry: Entry, results: readonly OperationResult[]): void {
+    const run = this.#last === null || this.#last.untilMs === -Infinity ? null : this.#priorityRun;
+    // `#priorityRun` cannot always tell from the state that the run's last item was chosen: a timer that lacks space
     // keeps its row, and a session may stay unknown. The entry's results are therefore checked too.
-    const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
-    if (last === undefined || results.some(isLast)) this.#last = null;
+    const id = run && idOf(run.operations.at(-1)!);
+    if (run === null || results.some(({ operation }) => idOf(operation) === id)) this.#last = null;
     this.reservation.applied(entry);
     this.#order.applied(results);
   }
+}
+
+/** Returns what the last operation of a run was made of. */
+function lastItemOf({ operations }: CommandRun): Exclude<Item, Commit> {
+  const last = operations.at(-1)!;
+  return last.kind === "commit" ? last.call : last;
+}
+
+/** Returns the session's ID or the timer's key. All maintenance counts as the same. */
+function idOf(operation: Operation): string {
+  const call = operation.kind === "commit" ? operation.call : undefined;
+  return call?.kind === "timer" ? call.key : operation.session?.[1] ?? "";
+}
+
+/** Replicas apply only the writes of a commit, so an entry can do without the argument. */
+function cut(commit: Commit): Commit {
+  const { call } = commit;
+  if (call.kind === "batch" || commit.isCut) return commit;
+  return { ...commit, call: { ...call, text: excerptOf(call.text) }, isCut: true };
 }

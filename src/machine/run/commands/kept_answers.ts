@@ -1,17 +1,18 @@
 // Keeps the answer of a command under its idempotency key. The proposer adds the rows to the command's own writes, so a
 // replica or a backup has both or neither. An answer stays valid until maintenance has deleted it.
 import { endOfDue, paddedTime, TIME_DIGITS } from "../../timers/timer_rows.ts";
-import type { Output, Update, Write } from "../../../store/entry.ts";
+import type { MaintenanceCall, Output, Write } from "../../../store/operations.ts";
 import { tryParse } from "../../../common/json.ts";
 import { MAX_KEYS } from "../../../store/limits.ts";
-import { kindOfCode, REFUSALS, refusedOutput } from "../../../store/refusals.ts";
+import { failed } from "./outputs.ts";
+import { kindOfCode, REFUSALS } from "../../../store/refusals.ts";
 import { valueBytes } from "../../../store/sizes.ts";
 import type { Item, Keys, Program } from "../../program.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../machine_keys.ts";
 import { type Rows, Workspace } from "../workspace.ts";
 import { fingerprintOf } from "./call_fingerprint.ts";
-import { type MaintenanceUpdate, maintenanceUpdate } from "../maintenance_updates.ts";
-import { type Call, callOf } from "../call.ts";
+import { maintenanceCall } from "../maintenance_updates.ts";
+import type { Call } from "../call.ts";
 
 export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
 /** The row `TOKEN/KEY` holds a hash of the call, its answer, and the machine version for which the answer is meant. */
@@ -47,31 +48,31 @@ export class KeptAnswers {
   constructor(
     private readonly rows: Rows,
     private readonly quota: number,
-    private readonly ttlMs: number,
+    private readonly ttlMs: () => number,
     private readonly program: Pick<Program, "model" | "calls">,
   ) {}
 
   /** Returns the kept answer or a refusal if the idempotency key keeps the command from running; otherwise `null`. */
-  screen(update: Update): Output | null {
-    const id = idOf(callOf(update));
+  screen(given: Call): Output | null {
+    const id = idOf(given);
     const kept = this.rows.get(ANSWERS + id);
     if (kept !== undefined) {
       const { call, exact, result, refusal, data, version } = Object(tryParse(kept[1]));
-      if (Number.isInteger(version) && !this.#meansTheSameIn(version, callOf(update))) {
-        return refusedOutput(REFUSALS.keyAnswered(version));
+      if (Number.isInteger(version) && !this.#meansTheSameIn(version, given)) {
+        return failed(REFUSALS.keyAnswered(version));
       }
-      const given = fingerprintOf(callOf(update));
-      if (call !== given.call || (exact !== undefined && exact !== given.exact)) {
-        return refusedOutput(REFUSALS.keyReused());
+      const own = fingerprintOf(given);
+      if (call !== own.call || (exact !== undefined && exact !== own.exact)) {
+        return failed(REFUSALS.keyReused());
       }
       // The types are checked because a restore can write any value, and peers drop an entry whose output is malformed.
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
-      return { refusal, code: "machine", ...(typeof data === "string" && { data }) };
+      return failed({ code: "machine", text: refusal, ...(typeof data === "string" && { data }) });
     }
     // Answers may fill half the quota, and a token may use only as much as is still free of that half. A single token
     // thus gets a quarter of the quota, which leaves room for other tokens.
     const [total = 0, own = 0] = usageKeysOf(id).map((key) => Number(this.rows.get(key)?.[1] ?? 0));
-    return own >= this.quota / 2 - total ? refusedOutput(REFUSALS.answersFull(own, update.token)) : null;
+    return own >= this.quota / 2 - total ? failed(REFUSALS.answersFull(own, given.token)) : null;
   }
 
   /** Returns whether the command and its answer have the same shape in another version. */
@@ -84,13 +85,14 @@ export class KeptAnswers {
   }
 
   /** Returns the writes that keep a result or a deliberate refusal. After any other failure, a repeat runs again. */
-  writesFor(update: Update, { result, refusal, code, data }: Output, now: number): Write[] {
+  writesFor(given: Call, { result, failure }: Output, now: number): Write[] {
+    const { text: refusal, code, data } = failure ?? {};
     if (refusal !== undefined && kindOfCode(code) !== "refusal") return [];
-    const id = idOf(callOf(update));
+    const id = idOf(given);
     const { model } = this.program;
-    const version = model && Math.min(callOf(update).binding?.version ?? Infinity, model.version);
-    const answer = JSON.stringify({ ...fingerprintOf(callOf(update)), result, refusal, data, version });
-    const expiresAt = Math.ceil((now + this.ttlMs) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
+    const version = model && Math.min(given.binding?.version ?? Infinity, model.version);
+    const answer = JSON.stringify({ ...fingerprintOf(given), result, refusal, data, version });
+    const expiresAt = Math.ceil((now + this.ttlMs()) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;
     // An answer takes two keys. Charging at least their share of the quota makes the limit on bytes limit the keys too.
     const minBytes = Math.ceil(2 * this.quota / MAX_KEYS);
@@ -116,8 +118,8 @@ export function expireAnswers(keys: Keys, _argument: unknown, now: number): void
   }
 }
 
-/** Returns the update that deletes expired answers; `null` if there are none. */
-export function expiryUpdate(rows: Rows, now: number): MaintenanceUpdate | null {
+/** Returns the call that deletes expired answers; `null` if there are none. */
+export function expiryCall(rows: Rows, now: number): MaintenanceCall | null {
   const isDue = expiredAnswers(new Workspace(rows, false), now, 1).length > 0;
-  return isDue ? maintenanceUpdate(".idempotency.expire", null) : null;
+  return isDue ? maintenanceCall(".idempotency.expire", null) : null;
 }

@@ -1,4 +1,4 @@
-import type { Write } from "../../../store/entry.ts";
+import type { Write } from "../../../store/operations.ts";
 import type { Rows } from "../workspace.ts";
 import type { Item } from "../../program.ts";
 import { isBefore } from "../../../common/key_order.ts";

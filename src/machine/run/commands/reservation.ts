@@ -1,10 +1,11 @@
-import type { Entry, Update } from "../../../store/entry.ts";
+import type { Entry } from "../../../store/entry.ts";
+import { type Invocation, isInvocation, type SingleCall } from "../../../store/operations.ts";
 import { MAX_COMMAND_WAIT_MS } from "../../../store/limits.ts";
 import { setBounded } from "../../../common/bounded_map.ts";
 import { nameHashOf } from "../call_names.ts";
 import { SLOW_MS, tellPeers } from "../time_limit.ts";
-import { callOf, isCommand } from "../call.ts";
-import type { RuntimeNode } from "../runtime_node.ts";
+import { callOf } from "../call.ts";
+import type { MachineNode } from "../runtime_node.ts";
 
 /**
  * With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its
@@ -50,7 +51,7 @@ export class Reservation {
   /** How long this node's reserved call took. Its reservation may expire before that call is chosen. */
   #ownMs = 0;
 
-  constructor(private readonly node: RuntimeNode) {}
+  constructor(private readonly node: MachineNode) {}
 
   /** Whether this node has reserved the machine. */
   get isOwn(): boolean {
@@ -58,30 +59,30 @@ export class Reservation {
   }
 
   /** Returns whether a command or timer may run only under a reservation. */
-  isNeededFor(update: Update): boolean {
-    const { instanceNumber, peers, state: { runner } } = this.node;
+  isNeededFor(call: SingleCall): boolean {
+    const { instanceNumber, peers, state: { program } } = this.node;
     if (this.#isLeaving || peers.length === 0) return false;
-    if (update.timer === undefined && runner.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
-    if (this.isQuick(update)) return false;
+    if (call.kind === "command" && program.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
+    if (this.isQuick(call)) return false;
     // Every node has the timer's row, so without a reservation a peer would run the same timer too.
-    if (update.timer !== undefined) return true;
+    if (call.kind !== "command") return true;
     // A master reserves from the first instance on. If it loses its lease during a slow command, its successor would
     // run the client's retry, even in an otherwise idle cluster, and would lose the lease in the same way.
     return instanceNumber >= FIRST_INSTANCES || this.node.leaseStatus().mode === "master";
   }
 
   /** Returns whether the latest calls with this name have been quick at this node. */
-  isQuick(update: Update): boolean {
-    return this.#quickCallsOf(nameHashOf(callOf(update))) >= (this.node.sizes.quickCalls ?? QUICK_CALLS);
+  isQuick(call: SingleCall): boolean {
+    return this.#quickCallsOf(nameHashOf(callOf(call))) >= (this.node.sizes.quickCalls ?? QUICK_CALLS);
   }
 
   /** Records a call that this node has run. */
-  ran(update: Update, tookMs: number): void {
-    const name = nameHashOf(callOf(update));
+  ran(call: SingleCall, tookMs: number): void {
+    const name = nameHashOf(callOf(call));
     if (this.#isOwn) this.#ownMs = tookMs;
     // A timer counts as slow as soon as a peer could take over. Without a reservation, that peer would start the same
     // timer at once, before any client has reached the peer.
-    const isSlow = tookMs >= (update.timer === undefined ? QUICK_MS : SLOW_MS);
+    const isSlow = tookMs >= (call.kind === "command" ? QUICK_MS : SLOW_MS);
     const count = isSlow ? 0 : this.#quickCallsOf(name) + 1;
     if (count <= QUICK_CALLS) setBounded(this.#quickCalls, name, count, MAX_NAMES);
   }
@@ -89,23 +90,24 @@ export class Reservation {
   /** Under a low time limit, a name counts as quick until it has been slow. */
   #quickCallsOf(name: number): number {
     return this.#quickCalls.get(name) ??
-      (this.node.state.runner.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS ? QUICK_CALLS : 0);
+      (this.node.state.program.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS ? QUICK_CALLS : 0);
   }
 
   /** Call this after each entry. A reservation lasts until the next entry with a command. */
-  applied({ updates, outputs, reservedBy }: Entry): void {
-    const { env, name, out, state: { runner }, replication: { proposals } } = this.node;
-    if (reservedBy === undefined && !outputs?.some((output) => output !== null)) return;
+  applied({ operations, reservedBy }: Entry): void {
+    const { env, name, out, state: { program }, replication: { proposals } } = this.node;
+    const last = operations?.findLast((operation) => operation.kind === "commit");
+    if (reservedBy === undefined && last === undefined) return;
     this.end();
     this.#isOwn = reservedBy === name;
     const tookMs = Math.max(env.now() - this.#sinceMs, this.#ownMs);
     this.#ownMs = 0;
     this.#sinceMs = reservedBy === undefined ? Infinity : env.now();
-    if (reservedBy === undefined) return this.#pauseAfter(updates!.at(-1)!, tookMs);
+    if (reservedBy === undefined) return this.#pauseAfter(last!.call, tookMs);
     if (this.#isOwn) return out.setTimer("reservation", START_TIMEOUT_MS + 4 * this.node.resendMs);
-    proposals.holds = isCommand;
+    proposals.holds = isInvocation;
     // The peer may crash, so clients must not wait for much longer than they do by default.
-    out.setTimer("reservation", Math.min(runner.timeLimitMs, MAX_COMMAND_WAIT_MS) + GRACE_MS);
+    out.setTimer("reservation", Math.min(program.timeLimitMs, MAX_COMMAND_WAIT_MS) + GRACE_MS);
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
   }
 
@@ -113,11 +115,11 @@ export class Reservation {
    * After a slow command, briefly holds back all timers, and further calls of that command with the same token. The
    * commands that have waited at other nodes would otherwise always lose the race against the next reservation.
    */
-  #pauseAfter(last: Update, tookMs: number): void {
+  #pauseAfter(last: Invocation, tookMs: number): void {
     if (tookMs < SLOW_MS || tookMs < SLOW_MS + this.node.resendMs) return;
     const name = nameHashOf(callOf(last));
     this.node.replication.proposals.holds = (next) =>
-      isCommand(next) && next.token === last.token && nameHashOf(callOf(next)) === name;
+      isInvocation(next) && callOf(next).token === callOf(last).token && nameHashOf(callOf(next)) === name;
     this.node.out.setTimer("reservation", PAUSE_SHARE * Math.min(tookMs, MAX_COMMAND_WAIT_MS));
   }
 
@@ -127,7 +129,7 @@ export class Reservation {
    */
   check(): void {
     const { instanceNumber, out, peers, replication: { proposals } } = this.node;
-    if (proposals.holds !== isCommand) return;
+    if (proposals.holds !== isInvocation) return;
     if (proposals.size > 0) { for (const peer of peers) out.send(peer, { type: "sync", instanceNumber }); }
     out.setTimer("reservation check", CHECK_INTERVAL_MS);
   }
@@ -146,7 +148,7 @@ export class Reservation {
    */
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
-    const run = { instanceNumber, now, updates: [], outputs: [] };
+    const run = { instanceNumber, now, operations: [] };
     if (this.#isOwn) tellPeers(this.node, { type: "slow_run", instanceNumber, run });
     this.#isOwn = false;
     this.#sinceMs = Infinity;

@@ -1,6 +1,6 @@
 import { hashOfAnswer, isBehind, supersedes } from "../../../protocol/answer_order.ts";
 import type { Call } from "../call.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../machine_keys.ts";
 import type { ReadSet } from "./read_set.ts";
 import type { SeenAnswer } from "../../../protocol/requests.ts";
 import { ReadIndex } from "./read_index.ts";

@@ -1,7 +1,7 @@
 import { onBehalfOf } from "../../../client/api/options.ts";
 import type { Token } from "../../../system/security/token.ts";
 import { isCommand, isQuery } from "../../../machine/run/call.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import type { Command } from "../../../store/state_machine.ts";
 import type { KeyLease, KeyLeaseDetails, Step } from "../../../store/steps.ts";
 import { hasMachine, type Target } from "../node_view.ts";

@@ -5,7 +5,7 @@ import type { NamedToken } from "../../../system/security/token.ts";
 import { isKeyChange, type StoredLease } from "../../../store/rows/changes.ts";
 import type { Contents } from "../../../store/rows/contents.ts";
 import { compareKeys } from "../../../common/key_order.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import { LEASED_RESERVE_BYTES } from "../../../store/limits.ts";
 import { leaseBytes } from "../../../store/sizes.ts";
 import { rowBytes } from "../../../store/rows/row.ts";

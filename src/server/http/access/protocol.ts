@@ -7,9 +7,9 @@ import type {
   LeasesRequest,
   ProposeRequest,
 } from "../../../protocol/requests.ts";
-import type { SessionTag } from "../../../store/entry.ts";
+import type { SessionTag } from "../../../store/operations.ts";
 import { isCommand } from "../../../machine/run/call.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import type { Step } from "../../../store/steps.ts";
 import { RequestError } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";

@@ -3,7 +3,7 @@ import { BUILT_INS, type BuiltIn } from "../../../machine/run/built_ins.ts";
 import { Call } from "../../../machine/run/call.ts";
 import { MAX_NOTE_UNITS } from "../../../protocol/wire/store_shapes.ts";
 import { ALL_VALUES, MAX_KEY_UNITS } from "../../../store/limits.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import type { KeyLease, Step } from "../../../store/steps.ts";
 import { noteWithOwner, splitNote } from "../../../system/security/lease_owner.ts";
 import type { Token } from "../../../system/security/token.ts";

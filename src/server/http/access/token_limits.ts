@@ -2,13 +2,12 @@
 import type { FindingCode } from "../../../protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../common/byte_sizes.ts";
-import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "../../../store/limits.ts";
-import { bytesByToken } from "../../../machine/run/commands/command_bytes.ts";
+import { LEASED_RESERVE_BYTES, MAX_KEYS, MAX_LEASE_BYTES, RESERVED_KEYS } from "../../../store/limits.ts";
+import { bytesByToken } from "../../../store/growth_by_token.ts";
 import { leaseBytes } from "../../../store/sizes.ts";
-import { attributesOf, pickAttributes, rowBytes, storedBytes } from "../../../store/rows/row.ts";
+import { attributesOf, pickAttributes, rowBytes, storedBytes, usesReserve } from "../../../store/rows/row.ts";
 import type { KeyAttributes, Step } from "../../../store/steps.ts";
 import type { Store } from "../../../store/store.ts";
-import { RESERVED_KEYS, usesReserve } from "../../../store/transactions.ts";
 import { hasMachine, type NodeView, type RecentRefusals } from "../node_view.ts";
 import type { Release } from "../pool.ts";
 import { RequestError } from "../requests.ts";

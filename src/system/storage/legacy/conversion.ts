@@ -1,15 +1,16 @@
 // Turns the newest stored state and its vote into a state of this program. One process does that for the whole cluster,
 // and the other nodes copy the result, so the replicas cannot diverge.
-import { ChainState } from "../../../store/chain_state.ts";
 import { instanceAfter } from "../../../protocol/instance_numbers.ts";
 import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
 import { withContents } from "../../../node/log/change_log.ts";
 import { type Segment, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
 import type { NodeState } from "../../../node/node_state.ts";
 import { DEFAULT_SIZES } from "../../../node/sizes.ts";
-import type { Entry } from "../../../store/entry.ts";
+import { MachineState } from "../../../machine/run/machine_state.ts";
+import type { Replicable } from "../../../machine/program.ts";
+import { convertVote, type OldEntry } from "../../../node/old_vote.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../../store/limits.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import { Members } from "../../../store/members.ts";
 import type { Snapshot } from "../../../store/snapshot.ts";
 import type { Cursor } from "../../../store/rows/changes.ts";
@@ -25,7 +26,7 @@ import { type StoredEntry, type StoredState, versionOf } from "./stored_state.ts
 
 export interface ConversionOptions {
   /** Returns an empty machine of this name. It is enough, because outputs are applied without the user's code. */
-  readonly emptyMachine: (name: string) => ConstructorParameters<typeof ChainState>[1];
+  readonly emptyMachine: (name: string) => Replicable;
   readonly next?: NextMachine | undefined;
   /** Whether a vote with an unknown effect is stored under a key. Otherwise it stops the conversion. */
   readonly keepsVote?: boolean;
@@ -73,7 +74,7 @@ export function convert(
     wasOpaque: opaque !== null,
     hasAppliedVote: false,
   };
-  const hasUpdates = (vote?.updates ?? []).length > 0;
+  const hasUpdates = (vote?.updates ?? vote?.operations ?? []).length > 0;
   const isBinding = hasUpdates || vote?.machineVersion !== undefined;
   const entry = isBinding || vote?.expired !== undefined ? vote : null;
   // A large store that needs no change is copied one segment at a time.
@@ -82,7 +83,7 @@ export function convert(
     return { ...common, snapshot, log, segments };
   }
 
-  const state = new ChainState(new Members([]), runs && emptyMachine(runs.name));
+  const state = new MachineState(new Members([]), runs && emptyMachine(runs.name));
   state.restore(withContents({ ...stored, snapshot } as NodeState, files).snapshot);
   const contents = state.contents!;
   let keptVote: string | undefined;
@@ -117,12 +118,12 @@ export function convert(
 }
 
 /** The new cluster has other members and no master, so only the parts that change the data are applied. */
-function applyVote(state: ChainState, { instanceNumber, snapshot: old }: StoredState, vote: StoredEntry): void {
-  const { idleUpTo, shortage, updates = [], outputs, expired, now } = vote;
-  const version = Math.max(versionOf(old), vote.version ?? 0);
-  const results = state.apply({ version, idleUpTo, shortage, updates, outputs, expired, now } as Entry, instanceNumber);
+function applyVote(state: MachineState, { instanceNumber, snapshot: old }: StoredState, vote: StoredEntry): void {
+  const { idleUpTo, shortage, updates, outputs, operations, expired, now } = vote;
+  const parts = { idleUpTo, shortage, updates, outputs, operations, expired, now } as OldEntry;
+  const results = state.apply(convertVote(parts, state, instanceNumber), instanceNumber);
   // An instance has no room for more changes, and leaves the rest pending. Without a quota there was no such limit.
-  if (old.quota === undefined && results.length < updates.length) {
+  if (old.quota === undefined && results.length < (updates?.length ?? 0)) {
     throw new ConfigurationError(
       `The vote in instance ${instanceNumber} has more changes than an instance can hold now. ${LET_IT_DECIDE}.`,
     );

@@ -1,6 +1,6 @@
 // Reads state files of format 1, which predates release 0.1. This module does no I/O.
 import { Buffer } from "node:buffer";
-import type { SessionTag } from "../../../store/entry.ts";
+import type { SessionTag } from "../../../store/operations.ts";
 import { tryParse } from "../../../common/json.ts";
 import type { SessionState } from "../../../store/sessions.ts";
 import type { ProposalId } from "../../../paxos/instance/proposal_id.ts";

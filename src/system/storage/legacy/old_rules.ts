@@ -1,7 +1,7 @@
 // Tells whether today's code gives a stored vote the effect that it had under the protocol version of its file.
 import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
 import { jsonBytes, MAX_KEYS } from "../../../store/limits.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import type { Contents } from "../../../store/rows/contents.ts";
 import { type StoredEntry, type StoredSnapshot, VERSION_OF_0_9, versionOf, whyCodeIsNeeded } from "./stored_state.ts";
 

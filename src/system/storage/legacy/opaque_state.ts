@@ -2,7 +2,7 @@
 // understands. A conversion keeps it verbatim in a collection, from where a migration of the user's can move it.
 import type { DataModel } from "../../../machine/program.ts";
 import { itemTooLarge } from "../../../store/limits.ts";
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import type { Row } from "../../../store/steps.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { type StoredSnapshot, versionOf } from "./stored_state.ts";

@@ -1,7 +1,7 @@
 // Release 0.7 stored the entries of indexes as rows. Nodes now compute them, and would never delete such rows.
 import { type LogState, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
 import { tryParse } from "../../../common/json.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../store/machine_keys.ts";
+import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import { type Change, isKeyChange } from "../../../store/rows/changes.ts";
 
 /** This prefix matches both `.index/` and `.indexed/`. */

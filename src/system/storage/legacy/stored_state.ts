@@ -2,10 +2,11 @@
 import type { ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { NodeState, Owner } from "../../../node/node_state.ts";
 import { isCommand } from "../../../machine/run/call.ts";
-import type { Entry, Output } from "../../../store/entry.ts";
+import type { Operation } from "../../../store/operations.ts";
+import type { OldEntry, OldOutput } from "../../../node/old_vote.ts";
 import type { Snapshot } from "../../../store/snapshot.ts";
 
-/** The protocol version of release 0.9. Its entries have the same effect in this program. */
+/** The protocol version of release 0.9. A node converts its votes by itself. */
 export const VERSION_OF_0_9 = 8;
 
 export interface StoredSnapshot extends Omit<Snapshot, "version" | "machine" | "quota" | "clusterId"> {
@@ -21,9 +22,11 @@ export interface StoredSnapshot extends Omit<Snapshot, "version" | "machine" | "
   readonly customValues?: boolean;
 }
 
-export interface StoredEntry extends Omit<Entry, "outputs"> {
+export interface StoredEntry extends Omit<OldEntry, "outputs"> {
+  /** Only this release writes them, in place of updates and outputs. */
+  readonly operations?: readonly Operation[];
   /** A `patch` changed the JSON of an `initial` machine. */
-  readonly outputs?: readonly (Output & { readonly patch?: unknown } | null)[];
+  readonly outputs?: readonly (OldOutput & { readonly patch?: unknown } | null)[];
   /** The version to which the entry upgraded a machine with `previous`. */
   readonly machineVersion?: number;
 }

@@ -5,7 +5,7 @@ import { optionsOf } from "../../../../src/cli/sim/machine_definition.ts";
 import { action, machine } from "../../../../src/machine/machine.ts";
 import { finishActions, renewClaims, takeActions } from "../../../../src/machine/actions/worker_calls.ts";
 import type { Keys } from "../../../../src/machine/program.ts";
-import type { Output, Write } from "../../../../src/store/entry.ts";
+import type { Output, Write } from "../../../../src/store/operations.ts";
 import { FollowingNode } from "../../../../src/mod.ts";
 import { ACTION_PREFIX } from "../../../../src/machine/actions/rows.ts";
 import { resultKey } from "../../../../src/machine/timers/timer_rows.ts";

@@ -1,47 +1,43 @@
-// Estimates how much of a machine's data the commands of each HTTP token have added. Items do not record who wrote
-// them, so the bytes are counted per collection and token, as a `Share`. The result is replicated, and thus survives
-// restarts and transfers.
-import { MACHINE_PREFIX } from "../../../store/machine_keys.ts";
-import { rowBytes } from "../../../store/rows/row.ts";
-import type { Row } from "../../../store/steps.ts";
-import type { Share } from "../../../store/store.ts";
-import type { Table } from "../../../store/rows/table.ts";
+// Estimates how much of the reserved keys the commits of each HTTP token have added. Rows do not record who wrote them,
+// so the bytes are counted per collection and token, as a `Share`. The result is replicated, and thus survives restarts
+// and transfers.
+import { RESERVED_PREFIX } from "./limits.ts";
+import type { Operation } from "./operations.ts";
+import { rowBytes } from "./rows/row.ts";
+import type { Share, Store } from "./store.ts";
 
 /** Every snapshot contains all shares, so their number and the length of their collection names are limited. */
 const MAX_SHARES = 64;
 const MAX_NAME_UNITS = 64;
 
-/** Returns the shares after `token` has added `total` bytes to `rows`. `replaced` has each changed key's old row. */
-export function chargeChanges(
-  shares: readonly Share[],
-  rows: Table<Row>,
-  token: string,
-  total: number,
-  replaced: Iterable<readonly [string, Row | undefined]> = rows.replaced,
-): readonly Share[] {
+/** Charges an operation's provisional changes, which add `total` bytes. The count begins with the first named token. */
+export function chargeGrowth(store: Store, operation: Operation, total: number): void {
+  const token = operation.kind === "commit" ? operation.token : undefined;
+  const isCharged = operation.kind === "commit" || (operation.kind === "transaction" && operation.restores);
+  if (!isCharged || (token ?? store.commandBytes) === undefined) return;
   const growth = new Map<string, number>();
-  // The first collection gets the rest of the total, so that its values need not be measured again.
+  // The first collection gets the rest of the total, so that its old values need not be measured again.
   let first: string | undefined;
-  for (const [key, old] of replaced) {
+  for (const [key, { old, bytes }] of store.rows.replaced) {
     const collection = collectionOf(key);
     first ??= collection;
     if (collection === first) continue;
-    const row = rows.get(key);
-    const bytes = (row ? rowBytes(row) : 0) - (old ? rowBytes(old) : 0);
-    growth.set(collection, (growth.get(collection) ?? 0) + bytes);
-    total -= bytes;
+    const added = bytes - (old ? rowBytes(old) : 0);
+    growth.set(collection, (growth.get(collection) ?? 0) + added);
+    total -= added;
   }
   growth.set(first ?? "", total);
+  let shares = store.commandBytes ?? [];
   for (const [collection, bytes] of growth) {
-    if (collection !== "" && bytes !== 0) shares = charge(shares, collection, token, bytes);
+    if (collection !== "" && bytes !== 0) shares = charge(shares, collection, token ?? "", bytes);
   }
-  return shares;
+  store.commandBytes = shares;
 }
 
-/** Returns the empty name for a key that is no item, such as the header. */
+/** Returns the empty name for a key that is in no folder of the reserved prefix. */
 function collectionOf(key: string): string {
-  const start = MACHINE_PREFIX.length;
-  const end = key.startsWith(MACHINE_PREFIX) ? key.indexOf("/", start) : -1;
+  const start = RESERVED_PREFIX.length;
+  const end = key.startsWith(RESERVED_PREFIX) ? key.indexOf("/", start) : -1;
   return end < 0 ? "" : key.slice(start, Math.min(end, start + MAX_NAME_UNITS));
 }
 

@@ -1,0 +1,55 @@
+import { RefusalError, REFUSALS } from "../../store/refusals.ts";
+import type { CommandPlace } from "../../store/state_machine.ts";
+import type { Store } from "../../store/store.ts";
+import { runBound } from "../deploys/bound_calls.ts";
+import { type DataVersion, dataVersionReader, unavailable } from "../deploys/data_version.ts";
+import { DerivedIndexes } from "../indexes/derived_indexes.ts";
+import { headerOf, type Program } from "../program.ts";
+import { builtInOf, runBuiltIn } from "./built_ins.ts";
+import type { Call } from "./call.ts";
+import type { ReadSet } from "./queries/read_set.ts";
+import { Workspace } from "./workspace.ts";
+
+/** A machine's rows, as one build of it sees them. This class only reads them. */
+export class MachineData {
+  readonly version: () => DataVersion;
+  readonly indexes: DerivedIndexes;
+
+  /** `firstVersion` returns the version of data that has no header yet. */
+  constructor(readonly store: Store, readonly program: Program, private readonly firstVersion: () => number) {
+    this.version = dataVersionReader(store, firstVersion, program);
+    this.indexes = new DerivedIndexes(store, program, this.version);
+  }
+
+  /** The header that the first item brings with it. */
+  get firstHeader(): string {
+    return headerOf({ name: this.program.name, version: this.firstVersion() });
+  }
+
+  /** Returns a workspace for one call on the stored rows. */
+  open(isWritable: boolean, maxWeight?: number): Workspace {
+    return new Workspace(this.store.rows, isWritable, maxWeight).prepare(this.indexes, this.version().version);
+  }
+
+  /** Throws unless this build can run the machine's calls on the data. */
+  checkVersion(): void {
+    const { blocker } = this.version();
+    if (blocker !== null) throw new RefusalError(unavailable(blocker));
+  }
+
+  query(call: Call, given: CommandPlace, reads?: ReadSet): string | null {
+    const { isRestoring, layoutRow } = this.version();
+    if (isRestoring) throw new RefusalError(REFUSALS.restoring());
+    const keys = this.open(false);
+    keys.reads = reads;
+    keys.layoutRow = layoutRow;
+    const place = reads?.observe(given) ?? given;
+    const builtIn = builtInOf(call);
+    if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
+    this.checkVersion();
+    // The conversion for an older caller needs the answer as text.
+    const taker = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.taker;
+    const run = (text: string): string | undefined => this.program.query(keys, text, place, taker) ?? undefined;
+    return keys.run(() => runBound(this.program, keys, call, run)) ?? null;
+  }
+}
