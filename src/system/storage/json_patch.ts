@@ -54,19 +54,30 @@ function diffArrays(before: readonly unknown[], after: readonly unknown[]): stri
   for (let from = 0, to = 0;;) {
     // `===` reads each shared item to rule out NaN, which is a cache miss per row. `Object.is` compares only
     // references.
-    while (from < before.length && Object.is(before[from], after[to])) from++, to++;
+    while (from < before.length && (Object.is(before[from], after[to]) || isEqualRow(before[from], after[to]))) {
+      from++;
+      to++;
+    }
     if (from === before.length && to === after.length) return changes === "" ? null : `{${changes}}`;
     const firstFrom = from, firstTo = to;
-    for (; from < before.length && !Object.is(before[from], after[to]); from++) {
-      if (isSameRow(before[from], after[to])) to++;
+    for (; from < before.length && !isEqualRow(before[from], after[to]); from++) {
+      if (hasSameKey(before[from], after[to])) to++;
     }
     if (from === before.length) to = after.length;
     changes = withField(changes, `${firstFrom}`, JSON.stringify([from - firstFrom, ...after.slice(firstTo, to)]));
   }
 }
 
+/** A node that has caught up shares no rows with its last save, although most of them are unchanged. */
+function isEqualRow(a: unknown, b: unknown): boolean {
+  if (!Array.isArray(a) || !Array.isArray(b) || a.length !== b.length) return Object.is(a, b);
+  // Backwards, because a row ends with its revision, and comparing a long key or value first would be wasted.
+  for (let at = a.length - 1; at >= 0; at--) if (a[at] !== b[at]) return false;
+  return true;
+}
+
 /** The first string of a row is its key or session ID. A wrong guess only makes the patch longer. */
-function isSameRow(a: unknown, b: unknown): boolean {
+function hasSameKey(a: unknown, b: unknown): boolean {
   if (!Array.isArray(a) || !Array.isArray(b)) return false;
   for (let at = 0; at < a.length; at++) if (typeof a[at] === "string") return a[at] === b[at];
   return false;

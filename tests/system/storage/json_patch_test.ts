@@ -30,11 +30,11 @@ sampledTest("a patch reproduces any edit of JSON data, including key order", (sc
   }
 });
 
-Deno.test("a patch holds only the rows that were replaced, removed or appended", () => {
+Deno.test("a patch holds only the rows that were replaced, removed or appended, even if none is shared", () => {
   const rows = Array.from({ length: 1000 }, (_, index) => [`key${index}`, "old"]);
   const after = [...rows.with(900, ["key900", "new"]).toSpliced(500, 2).slice(1), ["other", "new"]];
   const expected = { 0: [1], 500: [2], 900: [1, ["key900", "new"]], 1000: [0, ["other", "new"]] };
-  assertEquals(diff(rows, after), JSON.stringify(expected));
+  for (const before of [rows, structuredClone(rows)]) assertEquals(diff(before, after), JSON.stringify(expected));
 });
 
 Deno.test("the patch of a queue reproduces it, and holds no item that stays", () => {
