@@ -205,7 +205,7 @@ longTest("without a quorum, reads, writes and the end of a blocking query fail w
 longTest("blocking queries count towards the limit on long polls", async () => {
   const stopping = new AbortController();
   const found = { outcome: "value", entries: [], leases: [], revision: 1, nodeInstanceNumber: 1 };
-  const client = { kv: { get: () => found, leases: () => found } };
+  const client = { kv: { get: () => Promise.resolve(found), leases: () => found } };
   const options = pollsOf(new VirtualCluster().node("A"), client, stopping.signal);
   const block = (path: string) => {
     const url = new URL(`http://localhost/v1/${path}?index=1`);

@@ -74,9 +74,11 @@ Deno.test("a node without data never answers a stale read from its own copy", as
   const node = cluster.node("A");
   assertEquals(node.state.clusterId, undefined);
   const get = (_: string, { local = false }) =>
-    local
-      ? { outcome: "value", entries: [], revision: 1, nodeInstanceNumber: 0 }
-      : { outcome: "unknown", reason: "no quorum" };
+    Promise.resolve(
+      local
+        ? { outcome: "value", entries: [], revision: 1, nodeInstanceNumber: 0 }
+        : { outcome: "unknown", reason: "no quorum" },
+    );
   const url = new URL("http://localhost/v1/kv/k?stale");
   const reading = Promise.try(CONSUL_API.route, fullAccess(pollsOf(node, { kv: { get } })), requestTo(url), url);
   assertEquals((await reading.catch(responseTo)).status, 500);
