@@ -41,7 +41,7 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   const messages = new Map<string, PeerMessage>();
   let isHeld = true;
   cluster.isLost = (_from, _to, message) => {
-    messages.set(`${message.type} ${"slice" in message || message.type === "slice"}`, message);
+    messages.set(`${message.type} ${"slice" in message}`, message);
     return isHeld && message.type === "fetch";
   };
   const node = cluster.node("C");

@@ -215,7 +215,8 @@ systemTest("a new machine's recurring command blocks no restore, and the command
   const recurring = { tick: { everyMs: 1e12 } };
   await using cluster = await start(machine({ name: "log", collections, commands: { tick() {} }, recurring }));
   const { servers, restore, run } = cluster;
-  const timers = () => [...servers.running.get("A")!.node.state.store.keys("_machine/.timers/")];
+  const timers = () =>
+    [...servers.running.get("A")!.node.state.store.rows.withPrefix("_machine/.timers/")].map(([key]) => key);
   await servers.until("the recurrence is scheduled", () => timers().length === 1);
   const id = "009000000000000-every-1000000000000-tick";
   const failure = JSON.stringify({ call: ["tick", "x".repeat(9000)], failed_at: 1, error: "no" });

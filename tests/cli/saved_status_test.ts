@@ -10,6 +10,7 @@ import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { newerFile } from "../system/storage/legacy/newer_file.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
+import { entryOf } from "../support/operations.ts";
 
 const OWNER = { name: "A", cluster: "recorded" };
 const recording = (path: string) => fileURLToPath(new URL(`../promises/${path}`, import.meta.url));
@@ -55,7 +56,7 @@ systemTest("status --saved reads every stored format, and changes no file", asyn
 systemTest("status --saved prints the last save of a node that holds its lock, and escapes the value", async () => {
   using host = hostWith("0.9.0/state");
   const state = recordedState();
-  const acceptedValue = { updates: [{ value: "\x1b[2J\x9b\u202e\n", session: [0, "s", 1] }] } as const;
+  const acceptedValue = entryOf({ value: "\x1b[2J\x9b\u202e\n", session: [0, "s", 1] });
   const acceptor = { promisedId: { number: 9, node: "C" }, acceptedId: { number: 8, node: "B" }, acceptedValue };
   using stack = new DisposableStack();
   const store = stack.adopt(StateStore.open(host.file), (store) => store.close());
@@ -66,7 +67,7 @@ systemTest("status --saved prints the last save of a node that holds its lock, a
     `  "node_instance_number": ${state.instanceNumber},`,
     '  "promised_id": [9,"C"],',
     '  "accepted_id": [8,"B"],',
-    '  "accepted": {"updates":[{"value":"\\u001b[2J\\u009b\\u202e\\n","session":[0,"s",1]}]},',
+    '  "accepted": {"operations":[{"kind":"put","session":[0,"s",1],"key":"","value":"\\u001b[2J\\u009b\\u202e\\n"}]},',
     '  "members": ["A","B","C"]',
     "}",
   ]);

@@ -1,5 +1,6 @@
 // What the commands for keys do beside the timers of a state machine.
 import { collection, machine } from "@paxos/paxos/machine";
+import { FAILED_PREFIX } from "../../src/machine/machine_keys.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
@@ -22,10 +23,13 @@ systemTest("the commands work on a store that has a pending and a failed timer",
   const { servers, run } = cluster;
   await cluster.call("plan");
   const stores = () => servers.running.values().map(({ node }) => node.state.store);
-  await servers.until("a timer has failed", () => stores().every(({ contents }) => contents.failedTimers.count === 1));
+  await servers.until(
+    "a timer has failed",
+    () => stores().every(({ rows }) => [...rows.withPrefix(FAILED_PREFIX)].length === 1),
+  );
   const timerKeys = async () => Object.keys(await cluster.values()).filter((key) => key.includes(".timers"));
 
-  await t.step("a restore counts the room of the failed timer as used", async () => {
+  await t.step("a restore counts the size of the failed timer as used", async () => {
     await run(0, ["quota", "100kB"]);
     await cluster.restore(0, fileOf({ report: "x".repeat(80_000) }), "--dry-run");
     assertStringIncludes(await cluster.restore(1, fileOf({ report: "x".repeat(88_000) })), "is the limit");

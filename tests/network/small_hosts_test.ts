@@ -1,6 +1,6 @@
 // Real nodes on disks and heaps that are too small for their quota.
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
-import { ChainState } from "../../src/store/chain_state.ts";
+import { MachineState } from "../../src/machine/run/machine_state.ts";
 import { Members } from "../../src/store/members.ts";
 import { HostGauge } from "../../src/server/host/host_gauge.ts";
 import { StateStore } from "../../src/system/storage/state_store.ts";
@@ -117,7 +117,7 @@ longTest("a node counts the segments that it is deleting as free space, and make
   Deno.writeFileSync(store.path, new Uint8Array(2 ** 22));
   let deletingBytes = 0;
   const segments = { missingBytes: 0, deletingBytes: () => deletingBytes };
-  const state = new ChainState(new Members([["A", "A"]]));
+  const state = new MachineState(new Members([["A", "A"]]));
   const gauge = new HostGauge(state, { ...DEFAULT_SIZES }, store, { directory: "d" }, segments);
   assertEquals([gauge.room().entryBytes, segments.missingBytes], [0, 20_000_000]);
   deletingBytes = 3_000_000;

@@ -242,7 +242,7 @@ export class Site implements Disposable {
   #checkAgreement(clusterId: string | undefined, { instanceNumber, entry }: NodeEvent & { kind: "chosen" }): void {
     if (clusterId === undefined) return;
     const key = `instance ${instanceNumber} of cluster ${clusterId}`;
-    const text = JSON.stringify(entry.updates ?? []);
+    const text = JSON.stringify(entry.operations ?? []);
     const known = this.#chosen.get(key) ?? text;
     this.#chosen.set(key, known);
     if (known !== text) this.fail(new Violation("agreement", `${key} chose both ${known} and ${text}`));

@@ -88,7 +88,7 @@ Deno.test("a malformed datagram is rejected with the path of the invalid field",
     [accept, '"type":"accept"', '"type":"toString"', 'the datagram.message.type must be one of "prepare"'],
     [accept, '"number":5', '"number":5.5', "the datagram.message.proposalId.number must be a whole number"],
     [accept, '"kind":"remove"', '"kind":"remote"', 'the datagram.message.value.members[1].kind must be one of "admit"'],
-    [accept, '[3,"s",9]', '[3,"s"]', "the datagram.message.value.updates[1].session must be a list of 3"],
+    [accept, '[3,"s",9]', '[3,"s"]', "the datagram.message.value.operations[1].session must be a list of 3"],
     [
       accept,
       '"value":\t{',

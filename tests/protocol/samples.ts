@@ -17,7 +17,14 @@ const ENTRY: Entry = {
     { kind: "remove", name: "B", instead: "b0" },
   ],
   lease: { node: "A", memory: "a0" },
-  updates: [UPDATE, { value: null, session: [3, "s", 9] }],
+  operations: [
+    { kind: "put", ...UPDATE, key: "k" },
+    { kind: "put", key: "", value: null, session: [3, "s", 9] },
+    { kind: "transaction", session: [3, "t", 1], steps: [{ op: "renew", lease: "l" }], policy: { reserveBytes: -1 } },
+    { kind: "quota", session: [3, "u", 1], bytes: 100_000 },
+    { kind: "rejection", session: [3, "v", 1], refusal: { code: "shortage", text: "the disk is full" } },
+    { kind: "commit", call: { kind: "timer", key: "t", text: '["tick"]' }, writes: [["t", null]], result: "1" },
+  ],
 };
 const MEMBER = { name: "A", address: "a:1", memory: null, since: 0 };
 const at = { instanceNumber: 7, proposalId: id("5.B") };
@@ -43,7 +50,7 @@ export const MESSAGES: { readonly [Type in PeerMessage["type"]]: PeerMessage & {
   },
   conflict: { type: "conflict", successor: { predecessors: [["x6", 7]], address: "a:1", members: 3 } },
   forward: { type: "forward", instanceNumber: 7, updates: [], skipTo: 9, relay: true },
-  slow_run: { type: "slow_run", instanceNumber: 7, run: { instanceNumber: 7, now: 5, updates: [], outputs: [] } },
+  slow_run: { type: "slow_run", instanceNumber: 7, run: { instanceNumber: 7, now: 5, operations: [] } },
   overlong: { type: "overlong", instanceNumber: 7, overlong: { id: "i", name: "the command add", text: "too slow" } },
   probe: { type: "probe" },
   ticket_request: { type: "ticket_request" },

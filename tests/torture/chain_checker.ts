@@ -1,17 +1,18 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
-import { ChainState } from "../../src/store/chain_state.ts";
+import { MachineState } from "../../src/machine/run/machine_state.ts";
 import type { Entry } from "../../src/store/entry.ts";
-import type { ClientUpdate } from "../../src/protocol/requests.ts";
+import type { Operation } from "../../src/store/operations.ts";
 import { Members } from "../../src/store/members.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
-import { isCommand } from "../../src/machine/run/call.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 import { BALLAST_PREFIX } from "./ballast.ts";
 import type Journal from "./keyed_journal.ts";
 
 /** Consul's API writes through steps. So does the ballast, whose values are left out because they repeat. */
-function valuesOf({ value, steps = [] }: ClientUpdate): string[] {
-  if (value !== null) return [value];
+function valuesOf(operation: Operation): string[] {
+  if (operation.kind === "put") return operation.value === null ? [] : [operation.value];
+  // A machine's commands repeat, and have their own check.
+  const steps = operation.kind === "transaction" ? operation.steps : [];
   return steps.flatMap((step) => step.op === "set" && !step.key.startsWith(BALLAST_PREFIX) ? [step.value] : []);
 }
 
@@ -21,7 +22,7 @@ export class ChainChecker {
   /** The instance that is replayed next. */
   next = 0;
   readonly #entries = new Map<number, { readonly text: string; readonly by: string }>();
-  readonly #state: ChainState;
+  readonly #state: MachineState;
   /** The instance that applied each value. */
   readonly #appliedIn = new Map<string, number>();
 
@@ -29,7 +30,7 @@ export class ChainChecker {
     initialMembers: Iterable<readonly [name: string, address: string]>,
     machine?: InstanceType<typeof Journal>,
   ) {
-    this.#state = new ChainState(new Members(initialMembers), machine);
+    this.#state = new MachineState(new Members(initialMembers), machine);
   }
 
   /** Records a node's log line, and checks that nodes agree on each chosen entry. */
@@ -49,9 +50,8 @@ export class ChainChecker {
   replay(): void {
     for (let known = this.#entries.get(this.next); known !== undefined; known = this.#entries.get(this.next)) {
       const results = this.#state.apply(JSON.parse(known.text) as Entry, this.next);
-      // A machine's commands repeat, and have their own check.
-      const writes = results.filter(({ update }) => this.#state.program === null || !isCommand(update));
-      for (const value of writes.flatMap(({ update, applied, isNew }) => applied && isNew ? valuesOf(update) : [])) {
+      const applied = results.filter(({ kind, isNew }) => kind === "applied" && isNew);
+      for (const value of applied.flatMap(({ operation }) => valuesOf(operation))) {
         const instance = this.#appliedIn.get(value);
         if (instance !== undefined) {
           this.violations.push(`${value} was applied by instances ${instance} and ${this.next}`);

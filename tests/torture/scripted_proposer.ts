@@ -3,6 +3,7 @@ import type { Hello, PeerMessage } from "../../src/protocol/messages.ts";
 import { compareProposalIds, type ProposalId } from "../../src/paxos/instance/proposal_id.ts";
 import { type DatagramSocket, openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import { decodeDatagram, encodePeerMessage } from "../../src/protocol/wire/datagram.ts";
+import { entryOf } from "../support/operations.ts";
 
 /** Interval between prepares with a higher ID, which restore progress after the node is killed. */
 const RETRY_MS = 20;
@@ -101,7 +102,7 @@ export class ScriptedProposer {
   /** No other node runs, so a value that the node has accepted earlier need not be adopted. */
   #accept(proposalId: ProposalId): void {
     const { instanceNumber } = this;
-    const value = { updates: [{ value: `value ${instanceNumber}`, session: [0, "b", instanceNumber] as const }] };
+    const value = entryOf({ value: `value ${instanceNumber}`, session: [0, "b", instanceNumber] });
     this.#send({ type: "accept", instanceNumber, proposalId, value });
     this.#send({ type: "accepted", instanceNumber, proposalId });
   }

@@ -32,7 +32,7 @@ Deno.test("the live view keeps a value, however many renewals of the lease follo
   const cluster = new LiveCluster();
   for (let instance_number = 1; instance_number <= 100; instance_number++) {
     const [description, entry] = instance_number === 1
-      ? ["tea", { updates: [{ value: "tea" }] }]
+      ? ["tea", { operations: [{ kind: "put", key: "", value: "tea" }] }]
       : ["lease for A", { lease: {} }];
     const no_effect = instance_number === 1 ? [null] : [];
     cluster.take(JSON.stringify({ event: "chosen", node: "A", instance_number, description, entry, no_effect }));

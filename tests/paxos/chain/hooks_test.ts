@@ -10,6 +10,7 @@ import { read, sectionOf } from "../../support/documents.ts";
 import { elect } from "../../support/masters.ts";
 import { formatResult } from "../../support/story.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { operationOf } from "../../support/operations.ts";
 
 /** Returns the methods that the guide lists, each with the class or strategy that it comes from. */
 function listedMethods(): Map<string, string> {
@@ -135,7 +136,7 @@ Deno.test("a node's public parts can be called directly", () => {
   const { instanceNumber } = node;
   const watch = { operation: "watch", requestId: "w", from: null, timeoutMs: 9 } as const;
   const refusal = { result: "refused", reason: "no", requestId: "n", node: node.name } as const;
-  const update = { value: "y", session: [instanceNumber, "s", 1] } as const;
+  const update = operationOf({ value: "y", session: [instanceNumber, "s", 1] });
   const proceed = () => node.out.respond("client", refusal);
   const read = { asker: asker("r"), deadlineMs: node.env.now() + 9, isRoutine: false, proceed };
   assertEquals(told(() => node.execution.reads.wait(read)), ["refused"]);

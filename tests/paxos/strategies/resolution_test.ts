@@ -5,6 +5,7 @@ import { nack } from "../instance/ids.ts";
 import { begin, CLUSTER_ID, entry } from "../../support/alone.ts";
 import { formatResult } from "../../support/story.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { operationOf } from "../../support/operations.ts";
 
 /** When each message of the type was sent to the node; the list grows. */
 function sentTo(cluster: VirtualCluster, name: string, type: PeerMessage["type"]): { atMs: number; text: string }[] {
@@ -37,7 +38,7 @@ Deno.test("each nack doubles the backoff window up to 2 s, and a decision resets
   const node = begin(PlainNode);
   const { settings } = node;
   node.replication.proposals.add({
-    update: entry("x").updates![0]!,
+    update: operationOf({ value: "x", session: [0, "x", 1] }),
     bytes: 9,
     asker: { address: "", requestId: "r" },
     deadlineMs: 9,

@@ -7,6 +7,7 @@ import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { fullAccess } from "./access.ts";
 import { received, requestTo } from "./messages.ts";
 import { pollsOf } from "./service.ts";
+import { entryOf } from "../../support/operations.ts";
 
 /** Reads and parses the next `count` events. */
 async function take(reader: ReadableStreamDefaultReader<string>, count: number): Promise<Record<string, unknown>[]> {
@@ -31,7 +32,7 @@ Deno.test("an event stream starts with the state, relays events, and ends when t
   feed.event({
     kind: "chosen",
     instanceNumber: 4,
-    entry: { updates: [{ value: "x", session: [0, "s", 1] }] },
+    entry: entryOf({ value: "x", session: [0, "s", 1] }),
     results: [],
   });
   const [first, sent, saved, chosen] = await take(reader, 4);

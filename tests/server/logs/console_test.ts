@@ -15,6 +15,7 @@ import { Members } from "../../../src/store/members.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { FakeSystem } from "../../system/platform/fake_system.ts";
 import { assertShows, loggedCluster } from "./logged_cluster.ts";
+import { entryOf } from "../../support/operations.ts";
 
 Deno.test("the start of new nodes takes a few lines, also if one starts late", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {
@@ -208,7 +209,7 @@ Deno.test("the console and explain show a condition, and that the update had no 
 });
 
 function applied(updates: readonly ClientUpdate[]) {
-  const entry = { updates };
+  const entry = entryOf(...updates);
   return { entry, results: new ChainState(new Members(new Map([["A", "a"]]))).apply(entry, 5) };
 }
 
@@ -245,7 +246,7 @@ Deno.test("the description of a transaction has the conditions of its steps", ()
     { op: "delete", key: "d", ifValue: "x" },
   ] as const;
   assertEquals(
-    describeApplied({ updates: [{ value: null, steps, session: [0, "s", 1] }], expired: [["M", 1]] }, []),
+    describeApplied({ ...entryOf({ value: null, steps, session: [0, "s", 1] }), expired: [["M", 1]] }, []),
     "transaction (check a if it has revision 7 and lease L holds it; set b if lease L can lock it; " +
       'set c with lease L if it is absent; delete d if it is "x"), expiry of lease M or its lock delay if it has revision 1',
   );
@@ -254,7 +255,7 @@ Deno.test("the description of a transaction has the conditions of its steps", ()
 Deno.test("a description stays short with long keys and many expiries", () => {
   const steps = Array.from({ length: 64 }, () => ({ op: "delete", key: "k".repeat(1024) }) as const);
   const expired = Array.from({ length: 200 }, (_, index) => [`L${index}`, 1] as const);
-  const text = describeApplied({ updates: [{ value: null, steps, session: [0, "s", 1] }], expired }, [], 200);
+  const text = describeApplied({ ...entryOf({ value: null, steps, session: [0, "s", 1] }), expired }, [], 200);
   assertEquals([text.length < 600, text.endsWith("and 196 more expiries")], [true, true], text);
 });
 
@@ -263,15 +264,15 @@ Deno.test("describeEntry and the JSON log's text keep the wording of e2bfcbf", (
   const long = "x".repeat(200_000);
   const cases: [Entry, string][] = [
     [
-      { updates: [{ value: "b", expect: "a", session }, { key: "k", value: null, expectInstance: 1, session }] },
+      entryOf({ value: "b", expect: "a", session }, { key: "k", value: null, expectInstance: 1, session }),
       "b, k = (deleted)",
     ],
-    [{ updates: [{ value: "lease for A", session }] }, "lease for A"],
+    [entryOf({ value: "lease for A", session }), "lease for A"],
     [
-      { updates: [{ value: null, steps: [{ op: "delete", key: "a b", prefix: true }], session }] },
+      entryOf({ value: null, steps: [{ op: "delete", key: "a b", prefix: true }], session }),
       "transaction (delete a b)",
     ],
-    [{ updates: [{ value: long, session }, { value: long, session }] }, `${long}, ${long}`],
+    [entryOf({ value: long, session }, { value: long, session }), `${long}, ${long}`],
     [{ expired: [["L", 1]] }, "expiry of lease L"],
     [{ clusterId: "c", idleUpTo: 3 }, ""],
   ];
@@ -289,14 +290,13 @@ Deno.test("describeEntry and the JSON log's text keep the wording of e2bfcbf", (
 });
 
 Deno.test("a description quotes only the keys and values that could pass for its own words", () => {
-  const described = (value: string, key = "") =>
-    describeApplied({ updates: [{ key, value, session: [0, "s", 1] }] }, []);
+  const described = (value: string, key = "") => describeApplied(entryOf({ key, value, session: [0, "s", 1] }), []);
   const parts: Entry[] = [
     { members: [{ kind: "admit", name: "B" }] as never },
     { members: [{ kind: "remove", name: "B" }] as never },
     { lease: { node: "A", memory: "" } },
     { expired: [["L", 1]] },
-    { updates: [{ value: null, steps: [{ op: "renew", lease: "L" }], session: [0, "s", 1] }] },
+    entryOf({ value: null, steps: [{ op: "renew", lease: "L" }], session: [0, "s", 1] }),
     ...["skipTo", "leaseClockMs", "clusterId", "idleUpTo"].map((part) => ({
       [part]: 4,
     })),
@@ -347,7 +347,7 @@ function followerConsole() {
   return { log, lines, accept, snapshot, sync, proposalId };
 }
 
-const WRITE: Entry = { updates: [{ value: "x", session: [0, "s", 1] }] };
+const WRITE: Entry = entryOf({ value: "x", session: [0, "s", 1] });
 
 Deno.test("the console shows a renewal's accept if it is the first to tell the decision of a write", () => {
   const { log, lines, accept } = followerConsole();
@@ -359,7 +359,7 @@ Deno.test("the console shows a renewal's accept if it is the first to tell the d
 
 Deno.test("the console keeps the decision at the end of an accept that it cuts", () => {
   const { log, lines, accept } = followerConsole();
-  log.received("A", accept(8, { updates: Array(100).fill(WRITE.updates![0]) }));
+  log.received("A", accept(8, { operations: Array(100).fill(WRITE.operations![0]) }));
   assertMatch(lines[0]!, /\.\.\.; @7 chose 3\.A$/);
 });
 

@@ -7,6 +7,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { FakeSystem } from "../../system/platform/fake_system.ts";
 import { ClusterLog } from "../../../src/server/host/cluster_log.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { entryOf } from "../../support/operations.ts";
 
 /** Returns the log output for a sample of node events. */
 function tell(format: "text" | "json", quiet: boolean): string[] {
@@ -20,7 +21,7 @@ function tell(format: "text" | "json", quiet: boolean): string[] {
   log.event({
     kind: "chosen",
     instanceNumber: 3,
-    entry: { updates: [{ value: "a\nb", session: [0, "s", 1] }] },
+    entry: entryOf({ value: "a\nb", session: [0, "s", 1] }),
     results: [],
   });
   log.event({ kind: "caught_up", instanceNumber: 9, from: "B" });
@@ -143,8 +144,8 @@ Deno.test("the text log hides heartbeats, lease renewals and routine drops, and 
     });
     drops.count("prepare: this node may not vote for its sender now", true);
     drops.flush();
-    const updates = [{ value: "x", session: [0, "s", 1] }] as const;
-    log.received("B", { type: "accept", instanceNumber: 4, proposalId, value: { ...entry, updates } });
+    const write = entryOf({ value: "x", session: [0, "s", 1] });
+    log.received("B", { type: "accept", instanceNumber: 4, proposalId, value: { ...entry, ...write } });
     return lines.length;
   };
   assertEquals([linesOf({}), linesOf({ verbose: true }), linesOf({ format: "json" })], [2, 7, 7]);
@@ -166,7 +167,7 @@ Deno.test("the text log cuts long values and batches in messages", () => {
   const { lines, log } = busyLog({});
   const update = { key: "k", value: "x".repeat(1000), expect: "a\n", session: [0, "s", 1] } as const;
   log.received("client", { operation: "propose", update, timeoutMs: 1, requestId: "r" });
-  const value = { updates: Array.from({ length: 50 }, () => update) };
+  const value = entryOf(...Array.from({ length: 50 }, () => update));
   log.sent("B", { type: "accept", instanceNumber: 0, proposalId: { number: 1, node: "A" }, value });
   assertEquals(lines[0], `<- client request to set k = "${"x".repeat(24)}"... if the value is "a\\n"`);
   assert(lines[1]!.startsWith('-> B accept 1.A @0 k = "x') && lines[1]!.length < 170, lines[1]);

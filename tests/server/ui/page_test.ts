@@ -54,7 +54,7 @@ Deno.test("the period of a plot's peak excludes the time before the page was ope
 
 Deno.test("the plotted counter of writes includes every update of a chosen entry", () => {
   const counts = new Counts();
-  for (const entry of [{ updates: [{}, {}] as never }, {}]) {
+  for (const entry of [{ operations: [{}, {}] as never }, {}]) {
     counts.add({ kind: "chosen", instanceNumber: 1, entry, results: [] });
   }
   assertEquals(counts.updates, 2);

@@ -8,8 +8,9 @@ const IS_CHOSEN = drives("A", "BC", isAnswered(0));
 const CLAIMS = [writes(0, "A", '[".actions.claim",{"name":"mail"}]'), IS_CHOSEN];
 
 function finishesFirstClaim({ options: { chain } }: World): Step {
-  const outputs = chain!.decisions.values().flatMap(({ entry }) => entry.outputs ?? []);
-  const [key, value] = outputs.flatMap((output) => output?.writes ?? []).find(([key]) => key.includes(".claims/"))!;
+  const operations = chain!.decisions.values().flatMap(({ entry }) => entry.operations ?? []);
+  const written = operations.flatMap((operation) => operation.kind === "commit" ? operation.writes : []);
+  const [key, value] = written.find(([key]) => key.includes(".claims/"))!;
   const claim = `${value!.split(" ")[1]}.${key.split("/").at(-1)}.1`;
   return writes(0, "A", JSON.stringify([".actions.finish", { name: "mail", results: [{ claim }] }]));
 }

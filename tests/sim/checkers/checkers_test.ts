@@ -20,7 +20,7 @@ import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 
 const id = (number: number, node: string) => ({ number, node });
-const entryOf = (value: string): Entry => ({ updates: [{ value, session: [0, value, 1] }] });
+const entryOf = (value: string): Entry => ({ operations: [{ kind: "put", key: "", value, session: [0, value, 1] }] });
 
 const accept = (instanceNumber: number, number: number, node: string, value: string): ChainMessage => (
   { type: "accept", instanceNumber, proposalId: id(number, node), value: entryOf(value) }

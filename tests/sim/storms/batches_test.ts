@@ -17,12 +17,12 @@ for (const [mode, change] of Object.entries({ "without a master": {}, "with a ma
         if (response.result === "refused" && response.reason.includes("cannot read")) seen.add(response.reason);
         if (response.result === "value" && response.read === "local") seen.add("a local answer");
         if (response.result === "value" && response.answers?.some(Array.isArray)) seen.add("a parsed answer");
-        for (const { entry: { updates = [], outputs = [] } } of chain.decisions.values()) {
-          for (const [at, { batch }] of updates.entries()) {
-            if (batch === undefined || !outputs[at]?.result) continue;
-            const results: string[] = JSON.parse(outputs[at].result);
-            seen.add(results.length < batch.length ? "a cut batch" : "a whole batch");
-            const notes = outputs[at].writes!.filter(([key]) => key.startsWith("_machine/notes/"));
+        for (const { entry: { operations = [] } } of chain.decisions.values()) {
+          for (const commit of operations) {
+            if (commit.kind !== "commit" || commit.call.kind !== "batch" || !commit.result) continue;
+            const results: string[] = JSON.parse(commit.result);
+            seen.add(results.length < commit.call.commands.length ? "a cut batch" : "a whole batch");
+            const notes = commit.writes.filter(([key]) => key.startsWith("_machine/notes/"));
             if (notes.length < results.length) seen.add("a kept answer");
           }
         }

@@ -47,7 +47,7 @@ for (const [plain, situations] of Object.entries(SITUATIONS)) {
 const IgnoresTimerVersions = nodeWithProgram((program) => {
   const { command } = program;
   program.command = (keys, call, place) =>
-    command(keys, { ...call, value: call.value!.replace(/,{"version":\d+}/, "") }, place);
+    command(keys, { ...call, text: call.text.replace(/,{"version":\d+}/, "") }, place);
 });
 
 const ReadsHalfFilledCollection = nodeWithProgram((program) => {

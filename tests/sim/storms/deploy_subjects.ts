@@ -3,7 +3,6 @@ import { definitionOf, optionsOf } from "../../../src/cli/sim/machine_definition
 import { collection, each, machine, walk } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
 import type { Effect } from "../../../src/node/ports.ts";
-import { isCommand } from "../../../src/machine/run/call.ts";
 import type { Row } from "../../../src/store/steps.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
@@ -95,12 +94,12 @@ export class BankChecker implements Checker {
   announced(_: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
     const balances = new Map(this.#models.get(effect.instanceNumber));
-    for (const { update, applied, isNew, result } of this.#keys.withoutRepeats(effect.instanceNumber, effect.results)) {
-      if (!applied || !isNew || !isCommand(update) || update.timer !== undefined) continue;
-      const [command, argument] = JSON.parse(update.value!);
+    for (const { call, isApplied, result } of this.#keys.withoutRepeats(effect.instanceNumber, effect.results)) {
+      if (!isApplied || call.kind !== "command") continue;
+      const [command, argument] = JSON.parse(call.text);
       if (command === "close") balances.delete(argument);
       else for (const name of argument) balances.set(name, (balances.get(name) ?? 0) + 1);
-      const violation = compare(`the result of ${update.value}`, result, answersOf(balances).all);
+      const violation = compare(`the result of ${call.text}`, result, answersOf(balances).all);
       if (violation !== null) return violation;
     }
     this.#models.set(effect.instanceNumber + 1, balances);

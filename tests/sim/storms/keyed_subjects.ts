@@ -8,7 +8,6 @@ import type { Checker, Witness } from "../../../src/sim/checkers/checker.ts";
 import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import { isCommand } from "../../../src/machine/run/call.ts";
 import { assertEquals } from "../../assert.ts";
 
 /** A minute, less the drift of the fastest clock. */
@@ -48,8 +47,10 @@ export class ResultChecker implements Checker {
   }
 
   announced({ name, snapshot }: Witness, effect: Effect, nowMs = 0): Violation | null {
-    for (const { update, applied, isNew, result = null } of effect.kind === "chosen" ? effect.results : []) {
-      if (applied && isNew && isCommand(update)) this.#results.set(String(update.session), result);
+    for (const outcome of effect.kind === "chosen" ? effect.results : []) {
+      const { kind, session } = outcome.operation;
+      if (outcome.kind !== "applied" || !outcome.isNew || kind !== "commit" || session === undefined) continue;
+      this.#results.set(String(session), outcome.result ?? null);
     }
     if (nowMs > KEPT_MS) return null;
     // A retry would get "unknown", which is also the right answer once a session is evicted.

@@ -43,7 +43,7 @@ class LosesLongResults extends FollowingNode {
     const resultOf = sessions.resultOf.bind(sessions);
     sessions.resultOf = (...all) => {
       const known = resultOf(...all);
-      return known?.applied && Number(known.result?.length) > 256 ? { ...known, result: "(long)" } : known;
+      return known?.kind === "applied" && Number(known.result?.length) > 256 ? { ...known, result: "(long)" } : known;
     };
   }
 }

@@ -1,14 +1,13 @@
 // Compares the ledger of caller_subjects.ts with a model without versions, in which every payment is one euro.
 import { TIMER_PREFIX } from "../../../src/machine/machine_keys.ts";
-import { isMaintenance, isMigration } from "../../../src/machine/run/maintenance_updates.ts";
+import { isMigration } from "../../../src/machine/run/maintenance_updates.ts";
 import type { Effect } from "../../../src/node/ports.ts";
-import { callOf, isCommand } from "../../../src/machine/run/call.ts";
+import { callOf } from "../../../src/machine/run/call.ts";
 import type { MachineState } from "../../../src/machine/run/machine_state.ts";
-import type { OperationResult } from "../../../src/store/operations.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { compare } from "./deploy_subjects.ts";
-import { RepeatedKeys } from "./repeated_keys.ts";
+import { type CallResult, RepeatedKeys } from "./repeated_keys.ts";
 import { queryState } from "../../support/queries.ts";
 
 /** One euro in the calls of each version. The factors are primes, so a missed or repeated conversion shows. */
@@ -37,8 +36,7 @@ export class LedgerChecker implements Checker {
   announced(_: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
     const model = structuredClone(this.#models.get(effect.instanceNumber)!);
-    const results = this.#keys.withoutRepeats(effect.instanceNumber, effect.results);
-    for (const result of results.filter(({ isNew, update }) => isNew && isCommand(update))) {
+    for (const result of this.#keys.withoutRepeats(effect.instanceNumber, effect.results)) {
       const violation = this.#apply(model, result, this.#data.get(effect.instanceNumber));
       if (violation !== null) return violation;
     }
@@ -46,16 +44,18 @@ export class LedgerChecker implements Checker {
     return null;
   }
 
-  #apply(model: Model, { update, applied, code, result }: OperationResult, data: Data | undefined): Violation | null {
-    if (isMigration(update) && result?.includes("unexpected name") && data?.version === 2) this.seen.add("a halt");
-    if (applied && update.value?.includes(".migrate.handOver")) this.seen.add("a takeover");
-    const { unbound: call, binding } = callOf(update);
-    if (isMaintenance(update) || (binding === null && update.timer === undefined)) return null;
-    if (!applied) {
+  #apply(model: Model, { call, isApplied, result, refusal }: CallResult, data: Data | undefined): Violation | null {
+    const text = result ?? refusal?.text;
+    if (isMigration(call) && text?.includes("unexpected name") && data?.version === 2) this.seen.add("a halt");
+    if (isApplied && call.text.includes(".migrate.handOver")) this.seen.add("a takeover");
+    const { unbound, binding } = callOf(call);
+    if (call.kind === "maintenance" || (binding === null && call.kind !== "timer")) return null;
+    if (!isApplied) {
+      const code = refusal?.code;
       const isMisread = code === "unknown_name" || code === "outdated_call" || code === "machine_failed";
-      return isMisread ? compare(`the result of ${update.value}`, result, "an answer") : null;
+      return isMisread ? compare(`the result of ${call.text}`, text, "an answer") : null;
     }
-    const [command, { names, amount }] = JSON.parse(call);
+    const [command, { names, amount }] = JSON.parse(unbound);
     if (data !== undefined) {
       const kind = binding === null ? "timer" : "call";
       if (amount < CALL_UNITS[data.version]!) this.seen.add(`a converted ${kind}`);
@@ -70,7 +70,7 @@ export class LedgerChecker implements Checker {
       for (const name of names) counts[name] = (counts[name] ?? 0) + 1;
     }
     if (binding === null || amount === undefined) return null;
-    return compare(`the result of ${update.value}`, result, listed(model.euros, amount));
+    return compare(`the result of ${call.text}`, result, listed(model.euros, amount));
   }
 
   moment(hosts: Iterable<Running>): Violation | null {

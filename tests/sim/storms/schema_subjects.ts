@@ -3,7 +3,7 @@ import { boundSampleOf, definitionOf } from "../../../src/cli/sim/machine_defini
 import { collection, each, machine, Refusal, type StandardSchema, walk } from "../../../src/machine/machine.ts";
 import type { Effect } from "../../../src/node/ports.ts";
 import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
-import { unbatched } from "../../../src/sim/checkers/batches.ts";
+import { newCalls } from "./repeated_keys.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
@@ -86,9 +86,10 @@ export class ClubChecker implements Checker {
   #heardServingPeer = false;
 
   announced(_: Witness, effect: Effect): Violation | null {
-    for (const { result = "", applied } of effect.kind === "chosen" ? unbatched(effect.results) : []) {
+    for (const { result: answer, refusal, isApplied } of effect.kind === "chosen" ? newCalls(effect.results) : []) {
+      const result = answer ?? refusal?.text ?? "";
       if (result.includes("WRONG")) return { kind: "error", message: result, rule: "a unique index is exact" };
-      if (applied && result.includes("duplicate")) this.seen.add(JSON.parse(result));
+      if (isApplied && result.includes("duplicate")) this.seen.add(JSON.parse(result));
     }
     return null;
   }

@@ -95,7 +95,7 @@ longTest("storms exercise entries that batch several updates", () => {
   const sizes = new Map<number, number>();
   class Counting extends PlainNode {
     override learn(entry: Entry): void {
-      const size = entry.updates?.length ?? 0;
+      const size = entry.operations?.length ?? 0;
       sizes.set(size, (sizes.get(size) ?? 0) + 1);
       super.learn(entry);
     }
@@ -108,8 +108,8 @@ longTest("storms exercise entries that grow on a slow network", () => {
   let grown = 0;
   class Counting extends FollowingNode {
     override learn(entry: Entry): void {
-      const { updates = [] } = entry;
-      if (updates.length > 1 && jsonBytes(updates) > this.sizes.entry + 1) grown++;
+      const { operations = [] } = entry;
+      if (operations.length > 1 && jsonBytes(operations) > this.sizes.entry + 1) grown++;
       super.learn(entry);
     }
   }

@@ -263,14 +263,14 @@ Deno.test("an endless loop of immediate messages is a liveness violation", () =>
 });
 
 Deno.test("one datagram in 64 goes through the codec, which detects mutation after sending", () => {
-  const update = { value: "x", session: [0, "s", 1] as [number, string, number] };
-  const entry = { updates: [update] };
+  const put = { kind: "put" as const, key: "", value: "x", session: [0, "s", 1] as const };
+  const entry = { operations: [put] };
   const accept = { type: "accept", instanceNumber: 0, proposalId: { number: 1, node: "A" }, value: entry } as const;
   const content = { kind: "peer", cluster: "sim", from: "A", leaseWindowMs: 0, message: accept } as const;
   const datagrams = Array.from({ length: 64 }, (_, id) => new Datagram(id, "A", "B", "accept", content));
   const read = datagrams.map((datagram) => datagram.read());
   assertEquals(read, datagrams.map(() => content));
   assertEquals(read.filter((one) => one !== content).length, 1);
-  update.value = "y";
+  put.value = "y";
   assertThrows(() => datagrams.forEach((datagram) => datagram.read()), Error, "has modified a message");
 });

@@ -3,7 +3,7 @@ import { fromFileUrl } from "@std/path";
 import { loadSubject } from "../../../../src/cli/sim/job.ts";
 import { COMMAND_BUGS } from "../../../../src/sim/bugs/commands.ts";
 import { MIGRATION_BUGS } from "../../../../src/sim/bugs/migrations.ts";
-import { unbatched } from "../../../../src/sim/checkers/batches.ts";
+import { newCalls } from "../repeated_keys.ts";
 import { callOf } from "../../../../src/machine/run/call.ts";
 import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { Search } from "../../../../src/sim/storms/search.ts";
@@ -28,8 +28,8 @@ function reportingCalls(report: (situation: string) => void): Checker {
       const rows = new Map(snapshot.machine.map(([key, value]) => [key, value]));
       const { version } = JSON.parse(rows.get("_machine/") ?? "{}");
       const { steps: [step] = [] } = JSON.parse(rows.get("_machine/.layout") ?? "{}");
-      for (const { update, applied } of unbatched(effect.results)) {
-        if (applied) report(`${callOf(update).name} in ${step?.kind ?? `version ${version}`}`);
+      for (const { call, isApplied } of newCalls(effect.results)) {
+        if (isApplied) report(`${callOf(call).name} in ${step?.kind ?? `version ${version}`}`);
       }
       return null;
     },

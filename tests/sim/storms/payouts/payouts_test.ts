@@ -5,7 +5,7 @@ import { optionsOf } from "../../../../src/cli/sim/machine_definition.ts";
 import { action, machine } from "../../../../src/machine/machine.ts";
 import { finishActions, renewClaims, takeActions } from "../../../../src/machine/actions/worker_calls.ts";
 import type { Keys } from "../../../../src/machine/program.ts";
-import type { Output, Write } from "../../../../src/store/operations.ts";
+import type { Operation, Write } from "../../../../src/store/operations.ts";
 import { FollowingNode } from "../../../../src/mod.ts";
 import { ACTION_PREFIX } from "../../../../src/machine/actions/rows.ts";
 import { resultKey } from "../../../../src/machine/timers/timer_rows.ts";
@@ -17,6 +17,7 @@ import type { Checker } from "../../../../src/sim/checkers/checker.ts";
 import { runStorm, type Subject } from "../../../../src/sim/storms/storm.ts";
 import type { NodeClass } from "../../../../src/sim/world/host.ts";
 import { assertEquals, assertMatch } from "../../../assert.ts";
+import { newCalls } from "../repeated_keys.ts";
 import { longTest, repeatedTest } from "../../../permissions.ts";
 import NewPayouts from "./v2.ts";
 import Payouts from "./v1.ts";
@@ -51,11 +52,11 @@ for (const master of [false, true]) {
     let missing = SITUATIONS;
     const checker: Checker = {
       announced({ snapshot }, effect) {
-        for (const { update, result } of effect.kind === "chosen" ? effect.results : []) {
+        for (const { call, result } of effect.kind === "chosen" ? newCalls(effect.results) : []) {
           const { version } = JSON.parse(
             new Map(snapshot.machine.map(([key, value]) => [key, value])).get("_machine/") ?? "{}",
           );
-          missing = missing.filter((pattern) => !pattern.test(`${version} ${update.value} ${result}`));
+          missing = missing.filter((pattern) => !pattern.test(`${version} ${call.text} ${result}`));
         }
         return null;
       },
@@ -96,17 +97,17 @@ class KeepsFoldedResults extends FollowingNode {
       const complete = runtime.complete.bind(runtime);
       runtime.complete = (...given) => {
         const entry = complete(...given);
-        return entry.outputs ? { ...entry, outputs: entry.outputs.map((one) => one && withTimers(one)) } : entry;
+        return entry.operations ? { ...entry, operations: entry.operations.map(withTimers) } : entry;
       };
     }
     super.step(input);
   }
 }
 
-function withTimers(output: Output): Output {
-  if (output.folded === undefined) return output;
-  const ids = output.writes!.flatMap(([key]) => key.split(ACTION_PREFIX).slice(1));
-  return { ...output, writes: [...output.writes!, ...ids.map((id): Write => [resultKey(0, id), '["cancel",0]'])] };
+function withTimers(commit: Operation): Operation {
+  if (commit.kind !== "commit" || commit.folded === undefined) return commit;
+  const ids = commit.writes.flatMap(([key]) => key.split(ACTION_PREFIX).slice(1));
+  return { ...commit, writes: [...commit.writes, ...ids.map((id): Write => [resultKey(0, id), '["cancel",0]'])] };
 }
 
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
