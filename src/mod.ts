@@ -213,6 +213,7 @@ export type {
   UpdatesResult,
   ValueResult,
 } from "./protocol/responses.ts";
+export type { RuntimeOptions } from "./machine/run/runtime_node.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { LeaseGuard } from "./node/membership/lease_guard.ts";
 export type { Outbox } from "./node/outbox.ts";

@@ -1,8 +1,8 @@
-import type { MachineTimer } from "../machine/run/runtime.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
 import type { ClientResponse } from "../protocol/requests.ts";
 import { BaseOutbox, type BaseTimer } from "../paxos/chain/outbox.ts";
+import type { MachineTimer } from "../machine/run/runtime_node.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
 type ServiceTimer = "deadline" | "expiry" | "status" | "live review";

@@ -11,19 +11,7 @@ import type { Hello } from "../../protocol/heartbeat.ts";
 import type { StatusResult } from "../../protocol/responses.ts";
 import type { Refusal } from "../../store/refusals.ts";
 import type { StoreUsage } from "../../protocol/status_reports.ts";
-
-/** The timers that a runtime sets. Its node passes them back to it, and also the periodic `sync`. */
-export const MACHINE_TIMERS = [
-  "machine timer",
-  "reservation",
-  "reservation check",
-  "next slice",
-  "index slice",
-  "live queries",
-] as const;
-
-/** @internal */
-export type MachineTimer = typeof MACHINE_TIMERS[number];
+import type { MachineTimer } from "./runtime_node.ts";
 
 /** @internal */
 export interface Runtime {

@@ -11,7 +11,19 @@ import type { Program } from "../program.ts";
 import type { CallGuard } from "./call_guard.ts";
 import type { MachineData } from "./machine_data.ts";
 import type { MachineState } from "./machine_state.ts";
-import type { MachineTimer } from "./runtime.ts";
+
+/** The timers that a runtime sets. Its node passes them back to it, and also the periodic `sync`. */
+export const MACHINE_TIMERS = [
+  "machine timer",
+  "reservation",
+  "reservation check",
+  "next slice",
+  "index slice",
+  "live queries",
+] as const;
+
+/** @internal */
+export type MachineTimer = typeof MACHINE_TIMERS[number];
 
 /** The options of a node that its runtime uses. */
 export interface RuntimeOptions {

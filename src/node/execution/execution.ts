@@ -1,4 +1,4 @@
-import { MACHINE_TIMERS, type Runtime } from "../../machine/run/runtime.ts";
+import type { Runtime } from "../../machine/run/runtime.ts";
 import { createRuntime } from "../../machine/run/runtimes.ts";
 import type { Timers } from "../context.ts";
 import type { ClientAddress } from "../ports.ts";
@@ -18,6 +18,7 @@ import { serveRead } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
+import { MACHINE_TIMERS } from "../../machine/run/runtime_node.ts";
 
 /**
  * The part of a node that serves clients: their writes, reads and watches, and the calls of the state machine.

@@ -88,7 +88,11 @@ Deno.test("a node that is outvoted while a stale query waits does not answer fro
   for (const isInTouch of [true, false]) {
     const health = { isInTouch, status: () => ({ peers: [], uptimeMs: 1 }) };
     const stateChecksums: { outvotedAt?: number } = {};
-    const node = { health, stateChecksums, state: { store: {}, clusterId: "first", members: { quorumSize: 2 } } };
+    const node = {
+      execution: { health },
+      replication: { stateChecksums },
+      state: { store: {}, clusterId: "first", members: { quorumSize: 2 } },
+    };
     const silence = () => Promise.resolve(null);
     const options = pollsOf(node as never, { status: silence, kv: { get: silence } });
     const wait = { user: "a", after: 1, timeoutMs: 60_000, signal: new AbortController().signal };

@@ -25,7 +25,7 @@ function lagging({ isTooLarge = false } = {}) {
   const contents = { keysByLease: new Map(LEASES.map(({ id, keys }) => [id, new Set(keys)])) };
   const store = { lease: () => undefined, leases: { withPrefix: () => LEASES }, contents };
   const health = { isInTouch: false, status: () => ({ peers: [], uptimeMs: 0 }) };
-  const node = { health, stateChecksums: {}, state: { store, members: {} } };
+  const node = { execution: { health }, replication: { stateChecksums: {} }, state: { store, members: {} } };
   const kv = {
     leases: ({ lease = "" }) =>
       Promise.resolve(

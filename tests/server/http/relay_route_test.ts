@@ -17,9 +17,9 @@ function setUp() {
   const counts = new RequestCounts();
   const clients = new AbortController();
   const node = {
-    ...{ name: "A", health: { isInTouch: true }, leaseStatus: () => ({ master: null }) },
+    ...{ name: "A", execution: { health: { isInTouch: true } }, leaseStatus: () => ({ master: null }) },
     state: { members: { names: ["A"], find() {} }, machine: {}, runner: { program: null } },
-    heartbeats: { of: () => null },
+    membership: { heartbeats: { of: () => null } },
     answer: null as object | null,
     holds: [] as number[],
   };
@@ -84,7 +84,7 @@ Deno.test("/rpc measures the latency of reads and writes, but not of polls and r
 Deno.test("/rpc treats a former member as silent, and redirects clients while its node is cut off", async () => {
   const { node, post } = setUp();
   for (const isInTouch of [true, false]) {
-    node.health.isInTouch = isInTouch;
+    node.execution.health.isInTouch = isInTouch;
     const reply = await post({ ...POLL, timeoutMs: 1 }, { target: "Z" });
     assertEquals([(await reply.json()).response, node.holds], [null, []]);
     assertEquals(reply.headers.get("connection"), isInTouch ? null : "close");
