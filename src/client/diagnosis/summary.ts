@@ -77,7 +77,7 @@ function describeLaggingNodes(answers: readonly Answer[]): string[] {
   });
 }
 
-/** Describes the state machine version. Only a node with the new file knows which peers lack it. */
+/** Describes the state machine version. Only a node with the new code knows which peers lack it. */
 function machine(answers: readonly Answer[]): string[] {
   const [report] = answers.flatMap(({ machine, votes }) => votes && machine ? [machine] : [])
     .sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0));

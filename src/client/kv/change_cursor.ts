@@ -6,7 +6,7 @@ import type { ReadFailure } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
 import { BUSY_PAUSE_MS } from "../transport/timing.ts";
 
-/** How often a watcher asks while no node has room for it to wait. */
+/** How often a watcher asks while every node has too many watches to let it wait. */
 const POLL_MS = 1000;
 /** The pause before `advanceTo` asks a node that lags, or has used up its budget for large answers. */
 const BUSY_MS = 25;
@@ -38,7 +38,7 @@ const TOO_BUSY: Stall = { kind: "stalled", failure: { outcome: "unknown", reason
 
 /** Delivers each change once and in order, and only from the cluster in which it began. */
 export class ChangeCursor {
-  /** Whether the last answer left out changes for lack of room. */
+  /** Whether the last answer left out changes because of its size limit. */
   hasMore = false;
   #clusterId: ChangeSource["clusterId"];
 

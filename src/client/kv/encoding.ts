@@ -5,7 +5,7 @@ import type { Row } from "../../store/steps.ts";
 import type { KvEntry } from "./types.ts";
 import { attributesOf, keyValueOf } from "../../store/rows/row.ts";
 
-/** Leaves room for the key and the other fields of the update. */
+/** Allows for the key and the other fields of the update. */
 const MAX_TEXT_BYTES = MAX_UPDATE_BYTES - 10_000;
 
 const encoder = new TextEncoder();

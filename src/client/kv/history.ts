@@ -9,7 +9,7 @@ import { entryOf } from "./encoding.ts";
 import type { KvEntry } from "./types.ts";
 
 export const DEFAULT_VERSIONS = 100;
-/** Maximum size of the versions in one result. It has room for two of the largest values. */
+/** Maximum size of the versions in one result. It holds two of the largest values. */
 const MAX_BYTES = 5_000_000;
 /** How long a node may be silent about its log, or make no progress in it, before the others are used instead. */
 const PATIENCE_MS = 500;
@@ -36,7 +36,7 @@ export interface KeyHistory {
    * between them.
    */
   readonly since: number;
-  /** Whether older versions were left out for lack of room. */
+  /** Whether older versions were left out because of `limit`, or the size of the result. */
   readonly more: boolean;
 }
 

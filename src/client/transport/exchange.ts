@@ -52,7 +52,7 @@ export interface Caller {
   answered(node: string, response: ClientResponse | null): void;
   failed(error: unknown): void;
   /** Called when a request is not answered at once. Most are, so a caller starts its own timers only now. */
-  startTimers?(): void;
+  startTimers?(sentAtMs: number): void;
 }
 
 /** Distinguishes the cluster that the client follows from others with the same name. */
@@ -299,7 +299,7 @@ export class Pending {
   /** Retransmits the request if that is due `waitedMs` after the last transmission, and otherwise waits longer. */
   #retryAfter(waitedMs: number): void {
     const { timing, timers } = this.exchange;
-    this.caller.startTimers?.();
+    this.caller.startTimers?.(this.beganMs);
     const delayMs = this.#retryDelayMs();
     // One slow query must not delay the retries of other reads, so it counts as late even if it is not resent.
     if (delayMs <= waitedMs) this.#isOverdue = true;

@@ -51,7 +51,6 @@ export class Failover<T> implements Caller {
   #redirecting: string[] = [];
   #lastAsked = "";
   #lastRetried = "";
-  #beganMs = 0;
   #hasTimers = false;
   /** Set while the next failover is scheduled. */
   #stopNextTimer: (() => void) | undefined;
@@ -78,7 +77,6 @@ export class Failover<T> implements Caller {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
-      this.#beganMs = performance.now();
       const { signal } = this.options;
       signal?.addEventListener("abort", this.#abort = () => this.#finish());
       if (signal?.aborted || this.nodes.length === 0) this.#finish();
@@ -86,10 +84,10 @@ export class Failover<T> implements Caller {
     });
   }
 
-  startTimers(): void {
+  startTimers(sentAtMs?: number): void {
     if (this.#hasTimers) return;
     this.#hasTimers = true;
-    this.#scheduleNext(this.#beganMs);
+    this.#scheduleNext(sentAtMs);
     const { ifSlow } = this.options;
     this.#stopSlowTimer = ifSlow &&
       this.exchange.timers.start(Math.max(ifSlow.atMs - performance.now(), 0), ifSlow.run);
@@ -122,7 +120,7 @@ export class Failover<T> implements Caller {
     else if (graceMs !== undefined) this.#finishAfter(graceMs);
     else if (kind === "inconclusive") {
       // Opening a session must leave time for its update.
-      const maxMs = this.question.operation === "open" ? (this.deadlineMs - this.#beganMs) / 4 : Infinity;
+      const maxMs = this.question.operation === "open" ? (this.deadlineMs - performance.now()) / 4 : Infinity;
       this.#finishAfter(Math.min(GRACE_MS, maxMs));
     }
     this.startTimers();

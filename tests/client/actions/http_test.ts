@@ -14,7 +14,7 @@ const TOKENS = {
   reader: { read: [""] },
 };
 
-systemTest("workers over HTTP", async (test) => {
+systemTest("workers run actions over HTTP", async (test) => {
   await using http = await HttpCluster.start({
     size: 2,
     createMachine: () => new Post(),

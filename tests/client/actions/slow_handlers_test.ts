@@ -68,16 +68,19 @@ workerTest(
   },
 );
 
-workerTest("claims are ordinary again after ten minutes of work without a block", async (connection, runtime) => {
-  const leftMs = (): number => connection.post.listed()[0]!.at - connection.post.now;
-  connection.post.order();
-  connection.work(() => sleep(100).then(() => runtime.nowMs += 5000).then(() => sleep(700_000)));
-  await sleep(300_000);
-  assert(leftMs() > 12_000, `${leftMs()} ms`);
-  await sleep(330_000);
-  assert(leftMs() <= 10_000, `${leftMs()} ms`);
-  assertEquals(connection.errors, []);
-});
+workerTest(
+  "claims return to their default length after ten minutes without a blocked event loop",
+  async (connection, runtime) => {
+    const leftMs = (): number => connection.post.listed()[0]!.at - connection.post.now;
+    connection.post.order();
+    connection.work(() => sleep(100).then(() => runtime.nowMs += 5000).then(() => sleep(700_000)));
+    await sleep(300_000);
+    assert(leftMs() > 12_000, `${leftMs()} ms`);
+    await sleep(330_000);
+    assert(leftMs() <= 10_000, `${leftMs()} ms`);
+    assertEquals(connection.errors, []);
+  },
+);
 
 workerTest(
   "a handler that returns because an outage has aborted its signal releases its action",
@@ -120,30 +123,33 @@ workerTest("a stopping worker does not wait for a handler that has timed out", a
   assert(await connection.stop() < 100);
 });
 
-workerTest("a process runs one suspect at a time, also beside a worker that never rests", async (connection) => {
-  const { post } = connection;
-  const names = ["mail", "mailAll"];
-  const suspects = names.flatMap((name) => post.order({ name }));
-  for (let death = 0; death < 2; death++) {
-    for (const name of names) post.claim({ name });
-    post.wait(10_000);
-    await sleep(10_000);
-  }
-  post.order({ count: 400 });
-  const running: string[] = [];
-  for (const name of names) {
-    connection.work(
-      (_, { id }) => suspects.includes(id) ? (running.push(id), sleep(1000)) : sleep(1),
-      { concurrency: 2 },
-      name,
-    );
-  }
-  await sleep(900);
-  assertEquals(running, suspects.slice(0, 1));
-  await sleep(1200);
-  assertEquals(running, suspects);
-  assert(post.listed({ name: "mail" }).length > 0, "the first worker has come to rest");
-});
+workerTest(
+  "a process runs one action that may have crashed a worker at a time, even beside a worker that is never idle",
+  async (connection) => {
+    const { post } = connection;
+    const names = ["mail", "mailAll"];
+    const suspects = names.flatMap((name) => post.order({ name }));
+    for (let death = 0; death < 2; death++) {
+      for (const name of names) post.claim({ name });
+      post.wait(10_000);
+      await sleep(10_000);
+    }
+    post.order({ count: 400 });
+    const running: string[] = [];
+    for (const name of names) {
+      connection.work(
+        (_, { id }) => suspects.includes(id) ? (running.push(id), sleep(1000)) : sleep(1),
+        { concurrency: 2 },
+        name,
+      );
+    }
+    await sleep(900);
+    assertEquals(running, suspects.slice(0, 1));
+    await sleep(1200);
+    assertEquals(running, suspects);
+    assert(post.listed({ name: "mail" }).length > 0, "the first worker has come to rest");
+  },
+);
 
 workerTest(
   "a cancellation reaches a handler within seconds, although its claim is long",
@@ -184,20 +190,23 @@ workerTest(
   },
 );
 
-workerTest("a suspect whose result is refused does not hold up the suspects of other names", async (connection) => {
-  const { post } = connection;
-  const names = ["mail", "mailAll"];
-  for (const name of names) post.order({ name });
-  for (let deaths = 0; deaths < 2; deaths++) {
-    for (const name of names) post.claim({ name });
-    post.wait(10_000);
-    await sleep(10_000);
-  }
-  const denied = { outcome: "not_chosen", kind: "bug", reason: "the token lacks the right" } as const;
-  connection.intercept = (call, run) => call.includes('finish",{"name":"mail",') ? denied : run();
-  const ran: string[] = [];
-  for (const name of names) connection.work(() => (ran.push(name), ["record", name]), {}, name);
-  await sleep(5000);
-  assertEquals(ran, names);
-  connection.intercept = (_, run) => run();
-});
+workerTest(
+  "a crash suspect whose result is refused does not block the suspects of other action names",
+  async (connection) => {
+    const { post } = connection;
+    const names = ["mail", "mailAll"];
+    for (const name of names) post.order({ name });
+    for (let deaths = 0; deaths < 2; deaths++) {
+      for (const name of names) post.claim({ name });
+      post.wait(10_000);
+      await sleep(10_000);
+    }
+    const denied = { outcome: "not_chosen", kind: "bug", reason: "the token lacks the right" } as const;
+    connection.intercept = (call, run) => call.includes('finish",{"name":"mail",') ? denied : run();
+    const ran: string[] = [];
+    for (const name of names) connection.work(() => (ran.push(name), ["record", name]), {}, name);
+    await sleep(5000);
+    assertEquals(ran, names);
+    connection.intercept = (_, run) => run();
+  },
+);

@@ -151,7 +151,7 @@ workerTest("a claim that arrives too late is released without running its handle
   assertEquals(connection.post.log(), ["attempt 1, aborted false"]);
 });
 
-workerTest("a worker waits until its live query is accepted", async (connection) => {
+workerTest("a worker retries its live query until a node accepts it", async (connection) => {
   const error = connection.watchError = new Error("no right");
   connection.post.order();
   connection.work(record);
@@ -162,20 +162,23 @@ workerTest("a worker waits until its live query is accepted", async (connection)
   assertEquals(connection.post.log(), ["hi"]);
 });
 
-workerTest("a result without room keeps its claim, while other actions finish and fail", async (connection) => {
-  const { intercept, post } = connection;
-  connection.intercept = (call, run) => /large|refused/.test(call) ? NO_ROOM : run();
-  for (const text of ["large", "small", "refused"]) post.order({ text });
-  connection.work((text) => text === "refused" ? Promise.reject(new Refusal(text)) : record(text));
-  await sleep(25_000);
-  assertEquals(post.states(), ["running", "failed"]);
-  connection.intercept = intercept;
-  await sleep(1000);
-  assertEquals(post.log(), ["small", "large"]);
-  assertEquals(connection.attempts.length, 3);
-});
+workerTest(
+  "a result that the full store refuses keeps its claim, while other actions finish and fail",
+  async (connection) => {
+    const { intercept, post } = connection;
+    connection.intercept = (call, run) => /large|refused/.test(call) ? NO_ROOM : run();
+    for (const text of ["large", "small", "refused"]) post.order({ text });
+    connection.work((text) => text === "refused" ? Promise.reject(new Refusal(text)) : record(text));
+    await sleep(25_000);
+    assertEquals(post.states(), ["running", "failed"]);
+    connection.intercept = intercept;
+    await sleep(1000);
+    assertEquals(post.log(), ["small", "large"]);
+    assertEquals(connection.attempts.length, 3);
+  },
+);
 
-workerTest("a worker runs one suspect at a time, beside other actions", async (connection) => {
+workerTest("a worker runs one crash suspect at a time, concurrently with other actions", async (connection) => {
   const suspects = connection.post.order({ count: 2 });
   for (let death = 0; death < 2; death++) {
     connection.post.claim({ limit: 2 });
@@ -243,7 +246,7 @@ workerTest("a worker that claims its own finished action again reports the first
   assertEquals(connection.attempts.length, 1);
 });
 
-workerTest("a worker goes on if onError throws", async (connection) => {
+workerTest("a worker keeps running if onError throws", async (connection) => {
   const warnings: unknown[] = [];
   using cleanUp = new DisposableStack();
   cleanUp.adopt(console.warn, (warn) => console.warn = warn);

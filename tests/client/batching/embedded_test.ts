@@ -177,7 +177,7 @@ systemTest("guardQueries: false lifts the time limit only for the node's own cli
   assertEquals((await settled(remote.connect(Bank).ask("wait", 300))).code, "overlong");
 });
 
-systemTest("a loop of unguarded queries lets a master work", async () => {
+systemTest("a loop of unguarded queries does not block the master", async () => {
   await using node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
@@ -275,7 +275,7 @@ systemTest("runNode refuses a guardQueries that is no boolean", async () => {
   );
 });
 
-systemTest("a loop of queries with a token lets the node work", async () => {
+systemTest("a loop of queries with a token does not block the node", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);

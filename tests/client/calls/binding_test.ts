@@ -73,31 +73,39 @@ clientTest("a connection refuses an invalid version", {}, async ({ client, clust
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  clientTest(`a new caller waits for its version, ${mode}`, { nodeClass }, async ({ client, deploy }) => {
-    await client.connect(Wallet1).do("pay", 1);
-    await deploy(Wallet3, "A");
-    const wallet = client.connect(Wallet3, { timeoutMs: 30_000 });
-    assertEquals(await answerOf(wallet.do("deposit", { cents: 7 }, { timeoutMs: 2000 })), "unavailable");
-    const waiting = [wallet.do("deposit", { cents: 0 }), wallet.ask("total")];
-    const watched = wallet.watch("total").next();
-    assertEquals(await answerOf(wallet.do("visit")), 1);
-    await deploy(Wallet3, "B");
-    for (const call of waiting) assertEquals(await answerOf(call), { cents: 100 });
-    assertEquals((await watched).value, { cents: 100 });
-  });
+  clientTest(
+    `a caller of a newer version waits until that version is deployed, ${mode}`,
+    { nodeClass },
+    async ({ client, deploy }) => {
+      await client.connect(Wallet1).do("pay", 1);
+      await deploy(Wallet3, "A");
+      const wallet = client.connect(Wallet3, { timeoutMs: 30_000 });
+      assertEquals(await answerOf(wallet.do("deposit", { cents: 7 }, { timeoutMs: 2000 })), "unavailable");
+      const waiting = [wallet.do("deposit", { cents: 0 }), wallet.ask("total")];
+      const watched = wallet.watch("total").next();
+      assertEquals(await answerOf(wallet.do("visit")), 1);
+      await deploy(Wallet3, "B");
+      for (const call of waiting) assertEquals(await answerOf(call), { cents: 100 });
+      assertEquals((await watched).value, { cents: 100 });
+    },
+  );
 
-  clientTest(`an old watch keeps its shape across two switches, ${mode}`, { nodeClass }, async ({ client, deploy }) => {
-    const wallet = client.connect(Wallet1);
-    await wallet.do("pay", 1);
-    const balances = wallet.watch("balance");
-    assertEquals((await balances.next()).value, 1);
-    for (const [euros, Next] of [[2, Wallet2], [3, Wallet3]] as const) {
-      const next = balances.next();
-      await deploy(Next);
-      assertEquals(await answerOf(wallet.do("pay", 1)), euros);
-      assertEquals((await next).value, euros);
-    }
-  });
+  clientTest(
+    `a watch of an old version keeps its answer format across two version changes, ${mode}`,
+    { nodeClass },
+    async ({ client, deploy }) => {
+      const wallet = client.connect(Wallet1);
+      await wallet.do("pay", 1);
+      const balances = wallet.watch("balance");
+      assertEquals((await balances.next()).value, 1);
+      for (const [euros, Next] of [[2, Wallet2], [3, Wallet3]] as const) {
+        const next = balances.next();
+        await deploy(Next);
+        assertEquals(await answerOf(wallet.do("pay", 1)), euros);
+        assertEquals((await next).value, euros);
+      }
+    },
+  );
 
   clientTest(`without a conversion, old calls and watches fail at once, ${mode}`, { nodeClass }, async (scene) => {
     // A call that waited for this long would fail the test.

@@ -47,7 +47,7 @@ async function failureOf(call: Promise<unknown>): Promise<string> {
   return `${kind} ${status}`;
 }
 
-systemTest("a connection to an embedded node", async (test) => {
+systemTest("a connection to an embedded node returns answers and throws CallErrors", async (test) => {
   await using node = await runNode({ machine: Shop, temporary: true });
   const shop = node.client.connect(Shop);
 
@@ -152,7 +152,7 @@ systemTest("a connection to an embedded node", async (test) => {
   });
 });
 
-systemTest("a connection to a cluster", async (test) => {
+systemTest("a connection to a remote cluster returns answers and throws CallErrors", async (test) => {
   const authority = new Authority();
   await using http = await HttpCluster.start({
     size: 2,

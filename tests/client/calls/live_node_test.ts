@@ -69,7 +69,7 @@ for (const [fault, inject] of Object.entries(FAULTS)) {
     }));
 }
 
-systemTest("a live query at a slow node does not draw other calls there", () =>
+systemTest("a live query at a slow node does not make the client prefer that node", () =>
   run(async (site) => {
     using client = await site.client();
     watch(site, client);
@@ -80,7 +80,7 @@ systemTest("a live query at a slow node does not draw other calls there", () =>
     assertEquals(client.preferredNode, "B");
   }));
 
-systemTest("a live query goes to other nodes if its own has no room", () =>
+systemTest("a live query goes to other nodes if its own has too many watches", () =>
   run(async (site, add) => {
     site.node("A").server.node.execution.runtime.queries!.live.subscribe = (_, { wake }) => (wake("no_room"), null);
     using client = await site.client();
@@ -178,7 +178,7 @@ longTest("the storms find a check that needs no quorum", async () => {
   await assertRejects(() => storms(plant), Error, "is stale");
 });
 
-longTest("the storms find a poll that does not say how far its client has got", async () => {
+longTest("the storms find a poll that omits the position of its last answer", async () => {
   const { start } = Exchange.prototype;
   function forgetPosition(this: Exchange, ...[node, question, caller]: Parameters<typeof start>) {
     if (question.operation === "get" && question.after) {

@@ -134,7 +134,7 @@ Deno.test("reasonsToWait names an unresponsive master", () => {
   assertEquals(reasons.filter((reason) => reason.includes(`the lease of ${master}`)).length, 1);
 });
 
-Deno.test("status tells the leases of keys from the master's lease", () => {
+Deno.test("status distinguishes key leases from the master's lease", () => {
   for (const [nodeClass, ending] of [[MasterNode, /, 0 key leases$/], [PlainNode, /, 0 leases$/]] as const) {
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(5000);
@@ -224,7 +224,7 @@ Deno.test("configuration advice reports outdated members, and how to bootstrap a
   );
 });
 
-Deno.test("if only some new nodes have join, the one remedy is that of the node without it", () => {
+Deno.test("if only some new nodes have join, doctor gives only the advice of the node without it", () => {
   const cluster = new VirtualCluster({ founded: false });
   for (const name of NAMES) cluster.start(name, { join: name !== "A" });
   cluster.run(5000);
@@ -250,7 +250,7 @@ Deno.test("the advice follows a diagnostic's code, and otherwise is that of the 
   assertEquals(adviceFor({ code: "unknown" }), "read the log of node B");
 });
 
-Deno.test("a stopped node is said to need --node, unless the configuration names the machine", () => {
+Deno.test("the advice for a stopped node includes --node, unless the configuration names the machine", () => {
   const cluster = new VirtualCluster();
   const machine = { name: "seats", version: 1, next: null, lacking: [] };
   const plain = ask(cluster);

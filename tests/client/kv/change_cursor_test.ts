@@ -84,7 +84,7 @@ Deno.test("a cursor keeps the first cluster that it knows, and delivers nothing 
   assertEquals([c.applied, c.cursor.position, c.requests.length], [["k1"], revisionAt(1), 2]);
 });
 
-Deno.test("a waiting cursor believes a gap or refusal only after asking again without waiting", async () => {
+Deno.test("a waiting cursor reports a gap or refusal only after asking again without waiting", async () => {
   for (const answer of [GAP, REFUSED]) {
     using c = setUp(answer, { ...writes(1), more: true }, answer);
     assertEquals([await c.next(5000), c.cursor.hasMore], [{ kind: "changes", changes: writes(1).changes }, true]);

@@ -85,7 +85,7 @@ siteTest("a history keeps the values from before restores, but is complete only 
   assertEquals([values, since], ["321", revisionAt(first + 3000) - 1]);
 });
 
-siteTest("a history overtakes the start of a log that is trimmed before each request", async (site, client) => {
+siteTest("a history read finishes although the log is trimmed before each request", async (site, client) => {
   for (let count = 0; count < 60; count++) await client.kv.put("k", "v");
   const logs = site.names.map((name) => logOf(site, name));
   const changes = client.changes.bind(client);

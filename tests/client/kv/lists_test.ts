@@ -130,7 +130,7 @@ Deno.test("a list without a limit is one request if the node allows that", async
   for (const options of [{}, { limit: Infinity }]) assertEquals(await limitsOf(options, 1000), [undefined]);
 });
 
-Deno.test("a list of a few folders doubles its pages to cross a large folder", async () => {
+Deno.test("a list with a separator doubles its page size to get past a large folder", async () => {
   assertEquals((await limitsOf({ separator: "/", limit: 2 }, Infinity)).length < 15, true);
 });
 
@@ -153,7 +153,7 @@ Deno.test("a deletion that stops between batches is unknown, because some keys a
   assertMatch(JSON.stringify(await deleteInBatches(kv as never, "", {})), /"unknown".*after deleting 2 keys: busy/);
 });
 
-Deno.test("a deletion in batches adds up what the nodes have counted, or gives no count", async () => {
+Deno.test("a deletion in batches sums the deleted keys, and has no count if one batch has none", async () => {
   const countOf = async (batch: object) => {
     const outcomes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen", ...batch }, {
       outcome: "chosen",

@@ -171,7 +171,7 @@ Deno.test("terms never overlap if hosts have different ttls and publish them", (
   assert(takeovers > 200, `${takeovers} takeovers`);
 });
 
-Deno.test("a contender stays beyond its deadline for a silent elect, but not between the renewals of a library lock", () => {
+Deno.test("a contender waits past its deadline for an elect that has stopped renewing, but not for a live library lock", () => {
   for (const [holder, stays] of [[{ ttlMs: 90_000 }, true], [{ ttlMs: 90_000, isLibrary: true }, false]] as const) {
     const election = new Election(2000);
     for (let nowMs = 0; nowMs <= 4000; nowMs += 200) election.observed(7, nowMs, false, holder);

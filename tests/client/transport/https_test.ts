@@ -179,7 +179,7 @@ longTest("open explains a wrong address or token, and outlasts an outage", async
   assertEquals([summary(await written), client.nodes], ["chosen", ["A", "B", "C"]]);
 });
 
-longTest("the commands ask for nothing outside the token's prefix", async () => {
+longTest("CLI commands request no key outside the token's prefix", async () => {
   const refusals: unknown[] = [];
   await using http = await start({ audit: (record) => void (record.outcome === "forbidden" && refusals.push(record)) });
   const config = `${http.servers.directory}/app.json`;

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualNetwork } from "../virtual.ts";
 
-Deno.test("a read that a node puts off is repeated soon, although the other nodes are down", async () => {
+Deno.test("a read that a node throttles is repeated soon, although the other nodes are down", async () => {
   using network: VirtualNetwork = new VirtualNetwork({
     A: () =>
       network.nowMs < 50
