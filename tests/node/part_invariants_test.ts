@@ -50,7 +50,7 @@ Deno.test("using a deadline that has left the heap violates an invariant", () =>
 });
 
 Deno.test("evicting a session that is no longer in the table violates an invariant", () => {
-  const sessions = new Sessions(new ChainState(new Members([])), 1);
+  const sessions = new Sessions(new ChainState(new Members([])).store, 1);
   const sessionAt = (at: number): SessionState => [0, `s${at}`, 1, at, true];
   const table = [1, 2, 3].map(sessionAt);
   sessions.restoreTable({ sessions: table, watermark: -1 });

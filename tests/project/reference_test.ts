@@ -153,7 +153,7 @@ systemTest("json.md lists the fields of every event", () => {
   const state = { instanceNumber: 1, snapshot: { machine: null }, acceptor };
   const events: { [K in NodeEvent["kind"]]: Extract<NodeEvent, { kind: K }> } = {
     listening: { kind: "listening", name: "A", address: "", statePath: "", instanceNumber: 1 },
-    chosen: { kind: "chosen", instanceNumber: 1, entry: { updates: [] }, results: [] },
+    chosen: { kind: "chosen", instanceNumber: 1, entry: { operations: [] }, results: [] },
     caught_up: { kind: "caught_up", instanceNumber: 1, from: "B" },
     lease: { kind: "lease", change: "lost", holder: "A", forMs: 1 },
     receiving: { kind: "receiving", ...TRANSFER },

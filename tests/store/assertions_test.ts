@@ -9,6 +9,7 @@ import { assertEquals, assertThrows } from "../assert.ts";
 import { transact } from "../node/execution/store_requests.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { Replica, set } from "./replica.ts";
+import { entryOf } from "../support/operations.ts";
 
 const TWO_WRITES = [{ key: "k", value: "1" }, { key: "k", value: "2" }];
 const recordAt = (at: number): InstanceChanges => [at, [["k", "", at]]];
@@ -30,7 +31,7 @@ Deno.test("a node stops if it applies an entry at an earlier instance", () => {
   transact(cluster, set("k", "1"));
   const node = cluster.node("A");
   node.instanceNumber = 0;
-  const entry = { updates: [{ value: "late", session: [0, "late", 1] }] } as const;
+  const entry = entryOf({ value: "late", session: [0, "late", 1] });
   assertViolates("the history is in the order", () => node["applyChosenEntry"](entry));
 });
 
@@ -82,5 +83,5 @@ Deno.test("a peer's rows from the future, repeated keys and absurd instance numb
   replica.state.restore({ ...replica.state.save(), machine: [["k", "", 99], ["k", "again", 98]] });
   assertEquals([replica.run(set("k")), replica.run({ op: "delete", key: "k" })], ["ok", "ok"]);
   replica.instanceNumber = 2 ** 51;
-  assertEquals(replica.apply(TWO_WRITES).map(({ applied }) => applied), [true, true]);
+  assertEquals(replica.apply(TWO_WRITES).map(({ kind }) => kind), ["applied", "applied"]);
 });

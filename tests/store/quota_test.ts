@@ -11,6 +11,7 @@ import type { Row, Step } from "../../src/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { rowHash } from "../../src/store/rows/row.ts";
 import { emptyState } from "../support/states.ts";
+import { entryOf } from "../support/operations.ts";
 
 class Replica {
   readonly state = emptyState();
@@ -22,13 +23,13 @@ class Replica {
 
   apply(commands: readonly Omit<ClientUpdate, "session">[], more: Entry = {}) {
     const updates = commands.map((command, index): ClientUpdate => ({ ...command, session: [0, `${index}`, this.at] }));
-    return this.state.apply({ updates, ...more }, this.at++);
+    return this.state.apply({ ...entryOf(...updates), ...more }, this.at++);
   }
 
   /** Returns the cause if the transaction is refused. */
   txn(steps: readonly Step[]) {
-    const { applied, code } = this.apply([{ value: null, steps }])[0]!;
-    return applied ? "applied" : causeOfCode(code);
+    const result = this.apply([{ value: null, steps }])[0]!;
+    return result.kind === "refused" ? causeOfCode(result.code) : result.kind;
   }
 }
 

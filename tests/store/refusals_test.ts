@@ -21,6 +21,17 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
   sessionsFull: [[], "busy", "too many clients"],
   resultsFull: [[], "busy", "too many long results are kept for retries: try again in a minute, and reuse clients"],
   answersFull: [[1, "t"], "no_room", "the idempotency keys of token t fill their share of the store with 1 bytes"],
+  duplicate: [[], "busy", "its session did not take it: open a new one, and try again"],
+  deletesCommand: [
+    [["x"]],
+    "refused",
+    'this machine deletes nothing: use ["NAME", ARGUMENT] with one of these names: x',
+  ],
+  conditionalCommand: [
+    [],
+    "refused",
+    "commands of this machine have neither a key nor a condition: check the condition in the command",
+  ],
   keyAnswered: [
     [1],
     "refused",

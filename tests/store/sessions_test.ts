@@ -4,6 +4,7 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { copy } from "../paxos/instance/ids.ts";
 import type { ChainState } from "../../src/store/chain_state.ts";
 import { emptyState } from "../support/states.ts";
+import { entryOf } from "../support/operations.ts";
 
 function update(value: string, sequence: number, openedAt = 0, id = "s"): ClientUpdate {
   return { value, session: [openedAt, id, sequence] };
@@ -14,9 +15,9 @@ function update(value: string, sequence: number, openedAt = 0, id = "s"): Client
  * it.
  */
 function apply(state: ChainState, instanceNumber: number, update: ClientUpdate): string {
-  const result = state.apply({ updates: [update] }, instanceNumber)[0]!;
-  if (result.expired) return "expired";
-  return `${result.applied ? "applied" : "rejected"} ${result.instanceNumber}`;
+  const result = state.apply(entryOf(update), instanceNumber)[0]!;
+  if (result.kind === "unknown") return "expired";
+  return `${result.kind === "applied" ? "applied" : "rejected"} ${result.instanceNumber}`;
 }
 
 Deno.test("an update chosen in several instances is applied once (C1)", () => {
@@ -88,9 +89,10 @@ Deno.test("an update that exceeds the quota is rolled back", () => {
   const restored = emptyState();
   restored.restore(before);
   for (const node of [state, restored]) {
-    const [result] = node.apply({ updates: [{ ...update(large, 2), key: "b" }] }, 2);
-    assertEquals([result!.applied, node.save().machine], [false, before.machine]);
-    assertStringIncludes(result!.result!, "is the limit");
+    const [result] = node.apply(entryOf({ ...update(large, 2), key: "b" }), 2);
+    assert(result?.kind === "refused");
+    assertEquals(node.save().machine, before.machine);
+    assertStringIncludes(result.text, "is the limit");
   }
   assertEquals(apply(state, 3, { ...update("short", 3), key: "b" }), "applied 3");
 });
@@ -99,8 +101,8 @@ Deno.test("only the updates in a batch that exceed the quota are rejected", () =
   const state = emptyState({ quota: 30_000 });
   const large = "x".repeat(15_000);
   const updates = ["a", "b", "c"].map((key, i) => ({ ...update(i === 2 ? "short" : large, 1, 0, key), key }));
-  const results = state.apply({ updates: [...updates, updates[1]!] }, 1);
-  assertEquals(results.map(({ applied, isNew }) => [applied, isNew]), [
+  const results = state.apply(entryOf(...updates, updates[1]!), 1);
+  assertEquals(results.map(({ kind, isNew }) => [kind === "applied", isNew]), [
     [true, true],
     [false, true],
     [true, true],
@@ -155,12 +157,13 @@ Deno.test("saved sessions and the oldest use stay right through updates, evictio
   for (const [saved, copied] of saves) assertEquals(saved, copied, "a later update changed a saved state");
 });
 
-Deno.test("a session caches 1,000 bytes of a result, while the first response has all of it", () => {
+Deno.test("a session caches 1,000 bytes of a refusal, while the first response has all of it", () => {
   for (const character of ["x", "\u20ac", "\u{1f600}"]) {
-    const { sessions } = emptyState();
-    const result = character.repeat(4000);
-    assertEquals(sessions.record(update("x", 1), 1, { applied: false, result }).result, result);
-    const cached = sessions.resultOf(update("x", 1), 2)!.result!;
+    const state = emptyState();
+    const refusal = { code: "machine", text: character.repeat(4000) } as const;
+    const entry = { operations: [{ kind: "rejection", session: [0, "s", 1], refusal }] } as const;
+    const [first, cached] = [1, 2].flatMap((at) => state.apply(entry, at)).map((result) => Object(result).text);
+    assertEquals(first, refusal.text);
     const bytes = utf8Bytes(cached);
     assert(bytes <= 1000 && bytes > 990, `${bytes} bytes`);
     assert(cached.endsWith("..."));

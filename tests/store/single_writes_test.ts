@@ -6,7 +6,8 @@ import { type Command, Replica } from "./replica.ts";
 /** Returns the reason why the command was refused, or `undefined` if it was applied. */
 function apply(replica: Replica, instanceNumber: number, command: Command): string | undefined {
   replica.instanceNumber = instanceNumber;
-  return replica.apply([command])[0]!.result;
+  const result = replica.apply([command])[0]!;
+  return result.kind === "refused" ? result.text : undefined;
 }
 
 const decidedBy = ({ store }: Replica, key: string) => store.rows.get(key)?.[2] ?? null;

@@ -8,6 +8,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { longTest, sampledTest } from "../permissions.ts";
 import { storedBytes } from "../../src/store/rows/row.ts";
 import { randomCommand, Replica, set } from "./replica.ts";
+import type { Put, Transaction } from "../../src/store/operations.ts";
 
 const SMALL_QUOTA = 300_000;
 
@@ -23,14 +24,15 @@ sampledTest("random transactions agree with the sequential model (C4)", (scale) 
     const commands = Array.from({ length: random.below(3) }, () => randomCommand(random, replica));
     const expired = model.leases.filter(() => random.chance(0.1)).map(({ id, revision }) => [id, revision] as const);
     for (const [position, result] of replica.apply(commands, { expired }).entries()) {
-      const after = afterUpdate(model, result.update, revisionAt(at, position));
-      assertEquals(result.applied, after !== null, JSON.stringify(result));
-      const { written: keys, prefixes } = footprintOf(result.update);
+      const update = result.operation as Put | Transaction;
+      const after = afterUpdate(model, update, revisionAt(at, position));
+      assertEquals(result.kind === "applied", after !== null, JSON.stringify(result));
+      const { written: keys, prefixes } = footprintOf(update);
       const outside = (state: typeof model) =>
         state.keys.filter(({ key }) => !keys.includes(key) && !prefixes.some((prefix) => key.startsWith(prefix)));
       assertEquals(outside(after ?? model), outside(model));
       model = after ?? model;
-      applied += Number(result.applied);
+      applied += Number(result.kind === "applied");
     }
     for (const [id, revision] of expired) {
       const lease = model.leases.find((lease) => lease.id === id && lease.revision === revision);
@@ -121,7 +123,7 @@ Deno.test("a full store still acquires, renews, releases, deletes and expires", 
   ];
   assertEquals(steps.map((step) => replica.run(step)), steps.map(() => "ok"));
   assertEquals(replica.store.lease("l3"), undefined);
-  assertEquals(replica.apply([{ key: "k5", value: null }])[0]!.applied, true);
+  assertEquals(replica.apply([{ key: "k5", value: null }])[0]!.kind, "applied");
 });
 
 Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
@@ -137,7 +139,7 @@ Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
 
 Deno.test("updates beyond the revisions of an instance are left for a later one", () => {
   const results = new Replica().apply(Array.from({ length: POSITIONS }, () => ({ value: "" })));
-  assertEquals(results.at(-1)?.revision, revisionAt(1, POSITIONS - 2));
+  assertEquals(Object(results.at(-1)).revision, revisionAt(1, POSITIONS - 2));
 });
 
 /** Returns the largest size that a store reaches under clients who try to leave key names behind in lock delays. */

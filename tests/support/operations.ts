@@ -2,7 +2,8 @@
 import { updateOf } from "../../src/node/execution/updates.ts";
 import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import type { Entry } from "../../src/store/entry.ts";
-import type { Operation, Update } from "../../src/store/operations.ts";
+import type { Operation, Outcome, Put, Update } from "../../src/store/operations.ts";
+import { assertEquals } from "../assert.ts";
 
 /** Converts an update as the node that receives it does. */
 export function converted(given: ClientUpdate, hasMachine = false, token?: string): Update {
@@ -18,4 +19,13 @@ export function operationOf(given: ClientUpdate): Operation & Update {
 
 export function entryOf(...updates: ClientUpdate[]): Entry {
   return { operations: updates.map(operationOf) };
+}
+
+export function assertApplied(outcome: Outcome): void {
+  assertEquals(outcome.kind, "applied", outcome.kind === "refused" ? outcome.text : undefined);
+}
+
+/** Returns the puts among the operations of an entry. */
+export function putsOf(entry: Entry | null | undefined): Put[] {
+  return (entry?.operations ?? []).filter((operation) => operation.kind === "put");
 }

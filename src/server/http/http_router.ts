@@ -22,7 +22,7 @@ import { type HttpRequest, RequestError, type RequestHeaders, responseTo } from 
 import { HttpResponse, text } from "./responses.ts";
 import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
 import { createShares, MONITORING, OTHERS, type Shares } from "./shares.ts";
-import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
+import type { StoreOptions } from "./store.ts";
 import type { UiFiles } from "./ui_route.ts";
 import { ValueService } from "./value_service.ts";
 

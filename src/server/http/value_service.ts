@@ -2,7 +2,6 @@ import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { largeBytesOf, writeTimeoutMs } from "../../client/transport/timing.ts";
 import { ALL_VALUES, keyError, tooLarge } from "../../store/limits.ts";
-import { instanceOf } from "../../store/steps.ts";
 import {
   type Condition,
   conditionAt,
@@ -15,7 +14,6 @@ import {
   tagOfWrite,
 } from "./entity_tags.ts";
 import { mayBeForeign } from "./long_polls.ts";
-import { hasMachine } from "./node_view.ts";
 import { allowHarmless } from "./parameters.ts";
 import type { RequestTarget } from "./request_target.ts";
 import type { HttpRequest, Requester } from "./requests.ts";

@@ -75,11 +75,11 @@ longTest("an oversized update is refused, and an update to a full queue is unkno
 Deno.test("a response waits only for the save of the node's own vote (S1)", () => {
   for (const hasVotedBefore of [true, false]) {
     const node = begin(PlainNode);
-    const { updates: [update] = [] } = entry("x");
+    const update = { value: "x", session: [0, "x", 1] } as const;
     node.step({
       kind: "request",
       from: "",
-      request: { operation: "propose", requestId: "r", update: update!, timeoutMs: 9 },
+      request: { operation: "propose", requestId: "r", update, timeoutMs: 9 },
     });
     const message = { instanceNumber: 1, clusterId: CLUSTER_ID, ...accept("9.B", entry("x")) };
     node.step({ kind: "message", from: "B", message });

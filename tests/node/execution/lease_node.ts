@@ -5,8 +5,8 @@ import type { Entry } from "../../../src/store/entry.ts";
 import type { ClientUpdate } from "../../../src/protocol/requests.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import type { Store, StoredLease } from "../../../src/store/store.ts";
-import { assert } from "../../assert.ts";
 import { emptyState } from "../../support/states.ts";
+import { assertApplied, entryOf } from "../../support/operations.ts";
 
 /** A node whose proposals are all chosen, each after a millisecond. */
 export class LeaseNode {
@@ -59,11 +59,11 @@ export class LeaseNode {
 
   /** Applies an entry without telling `expiry`, like a catch-up. */
   apply(entry: Entry): void {
-    for (const { applied, result } of this.state.apply(entry, this.instanceNumber++)) assert(applied, result);
+    for (const result of this.state.apply(entry, this.instanceNumber++)) assertApplied(result);
   }
 
   entryOf(command: Omit<ClientUpdate, "session">): Entry {
-    return { updates: [{ ...command, session: [0, "s", ++this.#updates] }] };
+    return entryOf({ ...command, session: [0, "s", ++this.#updates] });
   }
 
   transact(steps: Step[]): void {

@@ -9,12 +9,17 @@ const PEERS = ["B", "C"];
 const VALUE = "x".repeat(70_000);
 const OTHER = "y".repeat(70_000);
 
-/** Its update is abridged, and its output still needs a stream. */
+/** Its put is abridged, and its commit still needs a stream. */
 const ACCEPT: PeerMessage = {
   type: "accept",
   instanceNumber: 1,
   proposalId: { number: 1, node: "A" },
-  value: { updates: [{ value: VALUE, session: [0, "s", 1] }], outputs: [{ result: OTHER }] },
+  value: {
+    operations: [
+      { kind: "put", session: [0, "s", 1], key: "a", value: VALUE },
+      { kind: "commit", call: { kind: "timer", key: "t", text: '["write"]' }, writes: [["b", OTHER]] },
+    ],
+  },
 };
 
 function start() {
@@ -49,7 +54,7 @@ Deno.test("an abridged accept is encoded once for all peers", () => {
 
 Deno.test("a slice is abridged only for the peer that has its update", () => {
   const { fetch, broadcast } = start();
-  fetch("B", JSON.parse(broadcast(ACCEPT)[0]!).value.updates);
+  fetch("B", JSON.parse(broadcast(ACCEPT)[0]!).value.operations.slice(0, 1));
   const slice = { since: 1, upTo: 2, changes: [[1, [["a", VALUE, 1], ["b", OTHER, 1]]]] } as const;
   const [forB, forC] = broadcast({ type: "slice", instanceNumber: 2, slice, size: { sum: 0, keys: 2, bytes: 0 } });
   assertEquals(forB?.includes(VALUE), false);

@@ -3,6 +3,7 @@ import { FollowingNode } from "../../../src/mod.ts";
 import { assert } from "../../assert.ts";
 import { isChosen } from "../../support/slow_cluster.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
+import { putsOf } from "../../support/operations.ts";
 
 const SAVE_MS = 150;
 const RUN_MS = 6000;
@@ -13,7 +14,7 @@ function upload(pauseMs: number) {
   const cluster = new VirtualCluster({ nodeClass: FollowingNode, hasFlowControl: () => true });
   cluster.run(3000);
   cluster.saveFate = (name) => {
-    const isLarge = cluster.node(name).paxos.acceptor.acceptedValue?.updates?.[0]?.key === "large";
+    const isLarge = putsOf(cluster.node(name).paxos.acceptor.acceptedValue)[0]?.key === "large";
     cluster.saveMsOf.set(name, isLarge ? SAVE_MS * (0.5 + cluster.random()) : 2);
     return "done";
   };

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import type { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { choose, clusterIds, create, newCluster, ON_REQUEST, start, trouble, voters, write } from "./new_clusters.ts";
+import { putsOf } from "../../support/operations.ts";
 
 /** A has created the cluster, but no other node has heard of it. */
 function createdOnlyByA(): VirtualCluster {
@@ -199,7 +200,7 @@ Deno.test("a late member that loses its disk does not vote again beside a member
   start(cluster, "AC");
   assertEquals([write(cluster, "C", "Bob"), cluster.node("A").membership.voter.status], ["unknown", "joining"]);
   start(cluster, "B");
-  assertEquals([voters(cluster), cluster.chain.get(2)?.updates?.[0]?.value], ["ABC", "Ann"]);
+  assertEquals([voters(cluster), putsOf(cluster.chain.get(2))[0]?.value], ["ABC", "Ann"]);
 });
 
 Deno.test("a sibling file from before the bootstrap is detected as an outdated copy (M10)", () => {

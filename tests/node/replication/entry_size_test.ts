@@ -66,7 +66,7 @@ longTest("3,000 clients write 100 bytes over 10,000 times a second, and no updat
     cluster.run(1800);
     const rate = clients.rate(500);
     assert(rate > minRate, `${rate} writes a second`);
-    const batches = [...cluster.chain.values()].map(({ updates = [] }) => updates);
+    const batches = [...cluster.chain.values()].map(({ operations = [] }) => operations);
     assert(batches.every(({ length }) => length < POSITIONS));
     assertEquals(new Set(batches.flat().map(({ session }) => `${session}`)).size, batches.flat().length);
   }

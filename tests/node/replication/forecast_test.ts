@@ -3,8 +3,7 @@ import { collection, machine } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { PendingUpdates } from "../../../src/node/replication/pending_updates.ts";
-import type { Entry } from "../../../src/store/entry.ts";
-import type { ClientUpdate } from "../../../src/protocol/requests.ts";
+import type { EntryDraft } from "../../../src/store/entry.ts";
 import { footprintOf, Forecast } from "../../../src/node/replication/conflicts.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -12,14 +11,19 @@ import { sampledTest } from "../../permissions.ts";
 import { MachineCluster, MODES, spend } from "../../machine/machine_cluster.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { type Command, randomCommand, Replica, set } from "../../store/replica.ts";
+import { converted } from "../../support/operations.ts";
+import { isConditional } from "../../../src/store/conditions.ts";
+import type { Update } from "../../../src/store/operations.ts";
 
 const transaction = (...steps: Step[]): Command => ({ value: null, steps });
 const acquire = (lease: string, key = "lock") => set(key, "", { lease, acquire: true });
 
-function entryOf({ state }: Replica, commands: readonly Command[]): readonly ClientUpdate[] {
+function entryOf({ state }: Replica, commands: readonly Command[]): readonly Update[] {
   const proposals = new PendingUpdates();
-  proposals.forecast = () => Forecast.of(state);
-  commands.forEach((command, index) => proposals.addForwarded({ ...command, session: [0, `${index}`, 1] }, 9));
+  proposals.forecast = () => new Forecast(state.store);
+  commands.forEach((command, index) =>
+    proposals.addForwarded(converted({ ...command, session: [0, `${index}`, 1] }), 9)
+  );
   return proposals.nextEntry(state.members)!.updates!;
 }
 
@@ -79,15 +83,17 @@ sampledTest(
     let shared = 0;
     const rounds = scale(400, 3000);
     for (let round = 0; round < rounds; round++) {
-      const entry = entryOf(replica, Array.from({ length: 12 }, () => randomCommand(random, replica)));
+      const commands = Array.from({ length: 12 }, () => randomCommand(random, replica));
+      const entry = entryOf(replica, commands);
       const leases = replica.store.leases.list.filter(() => random.chance(0.2));
       const expired = leases.map(({ id, revision }) => [id, revision] as const);
       const fenced = new Set();
-      for (const { update, applied } of replica.apply(entry.filter(() => random.chance(0.9)), { expired })) {
-        const { keys, written, isConditional } = footprintOf(update);
-        assert(!applied || !written.some((key) => fenced.has(key)), `round ${round}`);
+      const kept = entry.filter(() => random.chance(0.9)).map(({ session }) => commands[Number(session[1])]!);
+      for (const { operation, kind } of replica.apply(kept, { expired })) {
+        const { keys, written } = footprintOf(operation as Update);
+        assert(kind !== "applied" || !written.some((key) => fenced.has(key)), `round ${round}`);
         if (written.some((key) => fenced.has(key))) shared++;
-        for (const key of isConditional ? keys : []) fenced.add(key);
+        for (const key of isConditional(operation as Update) ? keys : []) fenced.add(key);
       }
     }
     assert(shared > rounds / 3, `${shared}`);
@@ -132,9 +138,9 @@ Deno.test("writes that were sure to fail do not follow a slow command into a lat
 
 /** Proposes its entry again after a peer has won the instance. */
 class RepeatingNode extends PlainNode {
-  #kept: Entry | null = null;
+  #kept: EntryDraft | null = null;
 
-  override nextEntry(): Entry | null {
+  override nextEntry(): EntryDraft | null {
     if (this.#kept?.updates?.length !== this.replication.proposals.size) this.#kept = super.nextEntry();
     return this.#kept;
   }
@@ -142,7 +148,7 @@ class RepeatingNode extends PlainNode {
 
 /** Proposes all pending updates, the newest first. */
 class ReversingNode extends PlainNode {
-  override nextEntry(): Entry | null {
+  override nextEntry(): EntryDraft | null {
     const entry = super.nextEntry();
     return entry?.updates
       ? { ...entry, updates: this.replication.proposals.all.map(({ update }) => update).reverse() }

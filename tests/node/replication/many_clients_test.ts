@@ -10,6 +10,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { longTest, repeatedTest } from "../../permissions.ts";
 import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
 import { emptyState } from "../../support/states.ts";
+import { entryOf } from "../../support/operations.ts";
 
 function tally(all: readonly Answers[]): Record<string, number> {
   const counts: Record<string, number> = {};
@@ -112,7 +113,9 @@ Deno.test("a snapshot with a full session table and a slice fits the message siz
   for (const [result, sequence] of [["", 1], ["\u0001".repeat(1000), 2 ** 52]] as const) {
     for (let id = 0; id < MAX_ACTIVE_SESSIONS; id++) {
       const update: ClientUpdate = { value: "", session: [0, `${id}`, sequence] };
-      if (state.sessions.screen(update, 1) === null) state.sessions.record(update, 1, { applied: true, result });
+      if (state.sessions.screen(update, 1) === null) {
+        state.sessions.record(update.session, 1, { kind: "applied", result });
+      }
     }
   }
   assert(state.sessions.fullness >= 1);
@@ -149,8 +152,10 @@ function storms(restored: (state: Snapshot) => Snapshot): string[] {
       sent.push({ session, ...random.pick([{ value: "x" }, { value: "x" }, { value: "x", expect: "y" }, renewal]) });
       const updates = [random.pick(sent.slice(-8)), sent.at(-1)!];
       const idleUpTo = instance - random.pick([1, 5, 9, 99, 99, 99]);
-      steady.apply({ updates, idleUpTo }, instance);
-      for (const { update, applied, expired, isNew } of restarted.apply({ updates, idleUpTo }, instance)) {
+      const entry = { ...entryOf(...updates), idleUpTo };
+      steady.apply(entry, instance);
+      for (const [index, { kind, isNew }] of restarted.apply(entry, instance).entries()) {
+        const [update, applied, expired] = [updates[index]!, kind === "applied", kind === "unknown"];
         seen.add(expired ? "unknown" : applied ? "chosen" : "not chosen");
         if (applied && isNew && outcomes.get(update) === true) seen.add("applied twice");
         if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
@@ -158,9 +163,10 @@ function storms(restored: (state: Snapshot) => Snapshot): string[] {
       }
       // A node that stays at this instance answers from its table, however late the request comes.
       for (const update of sent.slice(-8)) {
-        const { applied, expired = true } = steady.sessions.resultOf(update, instance + 1) ?? {};
-        if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
-        if (!expired) outcomes.set(update, applied!);
+        const { kind = "unknown" } = steady.sessions.resultOf(update, instance + 1) ?? {};
+        if (kind === "unknown") continue;
+        if (outcomes.get(update) === (kind === "refused")) seen.add("outcome changed");
+        outcomes.set(update, kind === "applied");
       }
       const text = JSON.stringify(restarted.save());
       if (text !== JSON.stringify(steady.save())) seen.add("nodes differ");

@@ -7,21 +7,23 @@ import { MAX_PROPOSALS, PendingUpdates, type Proposal } from "../../../src/node/
 import { POSITIONS } from "../../../src/store/steps.ts";
 import { encodePeerMessage } from "../../../src/protocol/wire/datagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { operationOf } from "../../support/operations.ts";
+import type { Put, Update } from "../../../src/store/operations.ts";
 
 /** Characters with different encoded sizes in JSON. */
 const CHARACTERS = ["a", '"', "\\", "\u0001", "\ud800", "\u00e9", "\u20ac", "\u{1f600}"];
 
 const MEMBERS = new Members([["A", "A"], ["B", "B"], ["C", "C"]]);
 
-function update(value: string, more: Partial<ClientUpdate> = {}): ClientUpdate {
-  return { value, session: [0, value.slice(0, 8), 1], ...more };
+function update(value: string, more: Partial<ClientUpdate> = {}): Update {
+  return operationOf({ value, session: [0, value.slice(0, 8), 1], ...more });
 }
 
-function waitingFor(update: ClientUpdate, requestId: string): Proposal {
+function waitingFor(update: Update, requestId: string): Proposal {
   return { update, bytes: jsonBytes(update), asker: { address: "", requestId }, deadlineMs: 9 };
 }
 
-function waiting(...updates: ClientUpdate[]): PendingUpdates {
+function waiting(...updates: Update[]): PendingUpdates {
   const proposals = new PendingUpdates();
   for (const update of updates) {
     assert(proposals.add(waitingFor(update, "r")));
@@ -29,8 +31,9 @@ function waiting(...updates: ClientUpdate[]): PendingUpdates {
   return proposals;
 }
 
-function valuesOf(proposals: PendingUpdates): (string | null)[] {
-  return (proposals.nextEntry(MEMBERS)?.updates ?? []).map(({ value }) => value);
+/** `update` names each session after its value. */
+function valuesOf(proposals: PendingUpdates): string[] {
+  return (proposals.nextEntry(MEMBERS)?.updates ?? []).map(({ session }) => session[1]);
 }
 
 function bytesOf(message: PeerMessage): number {
@@ -41,9 +44,8 @@ function bytesOf(message: PeerMessage): number {
 Deno.test("pending updates are batched into one entry and stay queued until they are applied", () => {
   const proposals = waiting(update("a"), update("b"));
   assertEquals(valuesOf(proposals), ["a", "b"]);
-  const known = { instanceNumber: 1, applied: true, expired: false, isNew: true };
-  assertEquals(proposals.settle({ ...known, update: update("a") })?.update, update("a"));
-  assertEquals(proposals.settle({ ...known, update: update("another node's") }), undefined);
+  assertEquals(proposals.settle(update("a").session)?.update, update("a"));
+  assertEquals(proposals.settle(update("another node's").session), undefined);
   assertEquals(valuesOf(proposals), ["b"]);
 });
 
@@ -93,9 +95,8 @@ Deno.test("a forwarded update has no client to answer, unless that client retrie
   const proposals = waiting(update("own"));
   for (const value of ["own", "settled", "retried", "late"]) proposals.addForwarded(update(value), 9);
   proposals.add(waitingFor(update("retried"), "r"));
-  const known = { instanceNumber: 1, applied: true, expired: false, isNew: true };
-  assertEquals([proposals.forwarded, proposals.settle({ ...known, update: update("settled") })], [2, undefined]);
-  assertEquals(proposals.expire(9).map(({ update }) => update.value), ["own", "retried"]);
+  assertEquals([proposals.forwarded, proposals.settle(update("settled").session)], [2, undefined]);
+  assertEquals(proposals.expire(9).map(({ update }) => update.session[1]), ["own", "retried"]);
   assertEquals([proposals.size, proposals.forwarded], [0, 0]);
 });
 
@@ -108,7 +109,7 @@ Deno.test("a full queue rejects new updates but accepts retries", () => {
 Deno.test("an entry fills its datagram without exceeding it, however the values are escaped", () => {
   for (const character of CHARACTERS) {
     const updates = Array.from({ length: 1000 }, (_, i) => update(`${i} ${character.repeat(i % 97)}`));
-    const entry = waiting(...updates).nextEntry(MEMBERS)!;
+    const entry = { operations: waiting(...updates).nextEntry(MEMBERS)!.updates as readonly Put[] };
     const proposalId = { number: 2 ** 52, node: "n".repeat(64) };
     const accepted = { acceptedId: proposalId, acceptedValue: entry };
     const bytes = bytesOf({ type: "promise", instanceNumber: 2 ** 52, proposalId, ...accepted });

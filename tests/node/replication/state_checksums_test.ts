@@ -12,6 +12,7 @@ import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 import { emptyState } from "../../support/states.ts";
+import { putsOf } from "../../support/operations.ts";
 
 function choose(cluster: VirtualCluster, value: string): void {
   const answers = cluster.propose(cluster.masters[0] ?? "A", value);
@@ -260,8 +261,8 @@ longTest("nodes that are outvoted at different instances leave a quorum (M17)", 
     class ClockWritingNode extends FollowingNode {
       protected override applyChosenEntry(entry: Entry) {
         const value = `${Math.floor((cluster.nowMs + 8 * cluster.random()) / 10)}`;
-        const updates = entry.updates?.map((update) => ({ ...update, value }));
-        return super.applyChosenEntry({ ...entry, ...(updates && { updates }) });
+        const operations = putsOf(entry).map((put) => ({ ...put, value }));
+        return super.applyChosenEntry({ ...entry, operations });
       }
     }
     const cluster: VirtualCluster = new VirtualCluster({ nodeClass: ClockWritingNode, seed, latencyMs: 20 });

@@ -104,7 +104,7 @@ Deno.test("a master names no learners, even if updates are forwarded to it (L6)"
   const { cluster, sent } = apart({ nodeClass: MasterLease(StableLeader(PlainNode)) });
   const master = cluster.node(cluster.masters[0]!);
   const { name, instanceNumber, peers: [peer] } = master;
-  const updates = [{ value: "forwarded", session: [instanceNumber, "s", 1] }] as const;
+  const updates = [{ kind: "put", key: "", value: "forwarded", session: [instanceNumber, "s", 1] }] as const;
   cluster.send(peer!, name, { type: "forward", instanceNumber, updates });
   cluster.run(100);
   assertEquals(master.state.store.read(""), "forwarded");

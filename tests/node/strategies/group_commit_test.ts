@@ -22,7 +22,7 @@ function observe(cluster: VirtualCluster, ms: number) {
   cluster.run(ms);
   const entries = [...cluster.chain.values()].slice(size);
   return {
-    updates: entries.reduce((sum, { updates = [] }) => sum + updates.length, 0) / entries.length,
+    updates: entries.reduce((sum, { operations = [] }) => sum + operations.length, 0) / entries.length,
     perEntry: (pattern: RegExp) => cluster.trace.filter((line) => pattern.test(line)).length / entries.length,
   };
 }

@@ -7,6 +7,7 @@ import { longTest } from "../../permissions.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 import { CrashDisk } from "./crash_disk.ts";
 import { LoggedHost, OWNER, PATH } from "./logged_host.ts";
+import { entryOf } from "../../support/operations.ts";
 
 type Allowed = LoggedHost["allowed"];
 type Scenario = (host: LoggedHost) => Promise<void>;
@@ -20,7 +21,7 @@ async function changes(host: LoggedHost, count: number, acceptedBytes = 0): Prom
 }
 
 function overwrite(host: LoggedHost): void {
-  host.apply({ updates: [{ key: "a", value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }] });
+  host.apply(entryOf({ key: "a", value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }));
 }
 
 const fromEmpty: Scenario = async (host) => {

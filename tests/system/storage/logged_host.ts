@@ -12,9 +12,9 @@ import { MISSING, type Summary } from "../../../src/store/snapshot.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import type { Machine } from "../../../src/system/storage/atomic_file.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
-import { assert } from "../../assert.ts";
 import type { CrashDisk } from "./crash_disk.ts";
 import { BASE, OWNER } from "./sample_state.ts";
+import { assertApplied, entryOf } from "../../support/operations.ts";
 
 export const PATH = "state/A.json";
 export { OWNER };
@@ -76,7 +76,7 @@ export class LoggedHost {
   }
 
   apply(entry: Entry): void {
-    for (const { applied, result } of this.state.apply(entry, this.instanceNumber++)) assert(applied, String(result));
+    for (const result of this.state.apply(entry, this.instanceNumber++)) assertApplied(result);
   }
 
   /** Writes or deletes a few keys, some with a lease. */
@@ -90,14 +90,14 @@ export class LoggedHost {
     if (random() < 0.2) {
       steps.push({ op: "grant", lease: value, ttlMs: 1000 }, { op: "set", key: pick(), value, lease: value });
     }
-    this.apply({ updates: [{ value: null, steps, session }] });
+    this.apply(entryOf({ value: null, steps, session }));
   }
 
   /** Votes for a value of this size, which fills the slots of the state file. */
   accept(bytes: number): void {
     const id = { number: this.instanceNumber, node: "A" };
-    const updates = [{ value: String(this.instanceNumber).padEnd(bytes, "x"), session: [0, "t", 1] as const }];
-    this.acceptor = { promisedId: id, acceptedId: id, acceptedValue: { updates } };
+    const acceptedValue = entryOf({ value: String(this.instanceNumber).padEnd(bytes, "x"), session: [0, "t", 1] });
+    this.acceptor = { promisedId: id, acceptedId: id, acceptedValue };
   }
 
   /** Receives another store in pages while the donor changes it, and installs it unless the transfer is abandoned. */

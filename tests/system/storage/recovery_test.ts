@@ -63,7 +63,7 @@ Deno.test("a write that the survivor has accepted but not learned is kept, and a
   const survivor = cluster.masters[0] === "A" ? "B" : "A";
   const answers = cluster.propose(cluster.masters[0]!, '["add",5]');
   cluster.runUntil(() => answers.length > 0);
-  const voter = [survivor, ..."ABC"].find((name) => stateOf(cluster, name).acceptor.acceptedValue?.updates)!;
+  const voter = [survivor, ..."ABC"].find((name) => stateOf(cluster, name).acceptor.acceptedValue?.operations)!;
   recover(cluster, voter);
   cluster.run(1000);
   assertEquals(read(cluster, voter, SUM_KEY), "5");

@@ -5,6 +5,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 import { CrashDisk } from "./crash_disk.ts";
 import { LoggedHost } from "./logged_host.ts";
+import { entryOf } from "../../support/operations.ts";
 
 const KEYS = 100;
 const PAGE_WEIGHT = 1000;
@@ -15,7 +16,7 @@ function emptyStore(): LoggedHost {
 }
 
 function write(host: LoggedHost, key: string): void {
-  host.apply({ updates: [{ key, value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }] });
+  host.apply(entryOf({ key, value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }));
 }
 
 class Transfer {

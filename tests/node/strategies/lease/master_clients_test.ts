@@ -59,6 +59,6 @@ Deno.test("updates pending on a follower are redirected to a new master and appl
   const again = cluster.propose(cluster.masters[0]!, "x", update);
   cluster.run(100);
   assert(formatResult(again[0]!).startsWith("chosen"));
-  const times = [...cluster.chain.values()].flatMap(({ updates = [] }) => updates).length;
+  const times = [...cluster.chain.values()].flatMap(({ operations = [] }) => operations).length;
   assertEquals(times, 1);
 });

@@ -1,5 +1,5 @@
 import { Random } from "../../src/machine/define/random.ts";
-import { bind, Call, callOf, MAINTENANCE_KEY, nextPageCall, withoutArgument } from "../../src/machine/run/call.ts";
+import { bind, Call, callOf, nextPageCall, withoutArgument } from "../../src/machine/run/call.ts";
 import { assert, assertEquals } from "../assert.ts";
 
 const PIECES = ["]", "]@", "]@1", "@", "-", "0", "2", "2-3", '"', "\\", "\n", " ", "[", "😀"];
@@ -65,11 +65,13 @@ Deno.test("any text makes a call with at least one name", () => {
 });
 
 Deno.test("an update is parsed once, and keeps its token and idempotency key", () => {
-  const update = { value: '["add",{"a":1}]@2', session: [0, "s", 1], token: "t", idempotencyKey: "k" } as const;
+  const text = '["add",{"a":1}]@2';
+  const update = { kind: "command", text, session: [0, "s", 1], token: "t", idempotencyKey: "k" } as const;
   const { kind, token, idempotencyKey, binding, argument } = callOf(update);
   assertEquals([kind, token, idempotencyKey, binding?.version], ["command", "t", "k", 2]);
   assert(callOf(update).argument === argument);
-  assertEquals([MAINTENANCE_KEY, "t"].map((timer) => callOf({ ...update, timer }).kind), ["maintenance", "timer"]);
+  assertEquals(callOf({ kind: "maintenance", text }).kind, "maintenance");
+  assertEquals(callOf({ kind: "timer", key: "t", text }).kind, "timer");
 });
 
 Deno.test("only the last parsed call keeps its argument in memory", () => {
