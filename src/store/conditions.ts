@@ -1,6 +1,6 @@
 // Checks the conditions of puts and of steps.
 import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "./refusals.ts";
-import type { Invocation, Operation, Put } from "./operations.ts";
+import { type Invocation, type Operation, type Put, stepsOf } from "./operations.ts";
 import { attributesOf } from "./rows/row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
@@ -8,12 +8,11 @@ import type { Store } from "./store.ts";
 /** Returns whether it has a condition on a key, so that its instance may serve as a fencing token. */
 export function isConditional(item: Operation | Invocation): boolean {
   if (item.kind === "put") return item.expect !== undefined || item.expectInstance !== undefined;
-  return item.kind === "transaction" &&
-    item.steps.some((step) =>
-      "key" in step &&
-      ((step.ifRevision ?? step.ifValue ?? step.ifExists ?? step.ifLease) !== undefined ||
-        (step.op === "set" && step.acquire === true))
-    );
+  return stepsOf(item).some((step) =>
+    "key" in step &&
+    ((step.ifRevision ?? step.ifValue ?? step.ifExists ?? step.ifLease) !== undefined ||
+      (step.op === "set" && step.acquire === true))
+  );
 }
 
 /** Returns the condition of a put that does not hold, or `null`. */

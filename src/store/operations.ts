@@ -180,6 +180,31 @@ export function isInvocation(item: Operation | Invocation): item is Invocation {
   return kind === "command" || kind === "batch" || kind === "timer" || kind === "maintenance";
 }
 
+const NO_STEPS: readonly Step[] = [];
+
+/**
+ * Describes what an update may do to keys and leases, for the checks that precede its proposal: conflicts, free space
+ * and the machine's keys. Only running a call shows what it writes.
+ */
+export function stepsOf(item: Operation | Invocation): readonly Step[] {
+  switch (item.kind) {
+    case "put": {
+      const { key, value } = item;
+      return [value === null ? { op: "delete", key } : { op: "set", key, value }];
+    }
+    case "transaction":
+      return item.steps;
+    case "quota":
+    case "rejection":
+    case "commit":
+    case "command":
+    case "batch":
+    case "timer":
+    case "maintenance":
+      return NO_STEPS;
+  }
+}
+
 /** What has become of an operation. */
 export type Outcome =
   /** It has taken effect. A retry gets either its result or its revision. */

@@ -12,7 +12,7 @@ Deno.test("a listener learns of a load, a write, a rollback, a replay and a tran
     isStale = false;
     return cached;
   };
-  contents.load(100, (replay) => replay([["k", "loaded", 1]]));
+  contents.rows.load([["k", "loaded", 1]]);
   assertEquals(read(), "loaded");
   contents.rows.set("k", ["k", "provisional", 2]);
   assertEquals(read(), "provisional");

@@ -1,7 +1,7 @@
 // Keeps conflicting updates out of one entry (C5 in safety.md).
 import { isConditional, lockFailure, unmetCondition, unmetExpectation } from "../../store/conditions.ts";
 import { RESERVED_PREFIX } from "../../store/limits.ts";
-import type { Update } from "../../store/operations.ts";
+import { stepsOf, type Update } from "../../store/operations.ts";
 import { attributesOf, pickContent, rowBytes, storedBytes } from "../../store/rows/row.ts";
 import { revisionOf, type Step } from "../../store/steps.ts";
 import type { Store } from "../../store/store.ts";
@@ -16,8 +16,8 @@ export interface Footprint {
 }
 
 export function footprintOf(update: Update): Footprint {
-  const keys = update.kind === "put" ? [update.key] : [];
-  const written = [...keys];
+  const keys: string[] = [];
+  const written: string[] = [];
   const prefixes: string[] = [];
   for (const step of stepsOf(update)) {
     // Only the state knows the keys of a lease.
@@ -28,10 +28,6 @@ export function footprintOf(update: Update): Footprint {
     if (!isPrefix && step.op !== "check") written.push(step.key);
   }
   return { keys, written, prefixes };
-}
-
-export function stepsOf(update: Update): readonly Step[] {
-  return update.kind === "transaction" ? update.steps : [];
 }
 
 /**

@@ -1,10 +1,8 @@
-import type { Update } from "../../store/operations.ts";
-import { stepsOf } from "./conflicts.ts";
+import { stepsOf, type Update } from "../../store/operations.ts";
 import { jsonBytes } from "../../store/limits.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import type { Contents } from "../../store/rows/contents.ts";
 import { isElectionFlags, storedBytes } from "../../store/rows/row.ts";
-import type { Step } from "../../store/steps.ts";
 import { heapBytes } from "../../store/sizes.ts";
 
 /** Limits the scan of a deleted prefix. The space of further keys is not counted as freed. */
@@ -37,9 +35,7 @@ export class Growth {
   /** Assumes that the conditions hold, and that a call adds nothing. */
   of(update: Update): Prediction {
     const { rows } = this.contents;
-    const all: readonly Step[] = update.kind === "put" && update.value !== null
-      ? [{ op: "set", key: update.key, value: update.value }]
-      : stepsOf(update);
+    const all = stepsOf(update);
     const written = new Map<string, string | undefined>();
     let weight = 0;
     let addsKeys = false;

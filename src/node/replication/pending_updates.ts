@@ -17,7 +17,7 @@
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
 // - `#bytes`, `#forwarded` and `#conditional` are totals over `#updates`. `#bytes` never exceeds `MAX_WAITING_BYTES`.
 // - No write that may succeed follows a conditional update of the same key in one entry (C5 in safety.md).
-import { ClosedKeys, type Forecast, stepsOf } from "./conflicts.ts";
+import { ClosedKeys, type Forecast } from "./conflicts.ts";
 import { isConditional } from "../../store/conditions.ts";
 import type { SessionTag, Update } from "../../store/operations.ts";
 import type { Entry, EntryDraft } from "../../store/entry.ts";
@@ -298,7 +298,7 @@ export class PendingUpdates {
       if (bytes > maxUpdateBytes || forecast?.awaitsRelease(update, this.#updates)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
-      weight += bytes + OVERHEAD_BYTES * (1 + (stepsOf(update).length || 1));
+      weight += bytes + OVERHEAD_BYTES * (1 + (update.kind === "transaction" ? update.steps.length || 1 : 1));
       // A full instance leaves further updates unapplied, so they would be sent twice.
       const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
       if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;

@@ -1,7 +1,7 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Selection } from "../../machine/run/commands/execution.ts";
 import type { Item } from "../../machine/run/commands/entry_run.ts";
-import type { Update } from "../../store/operations.ts";
+import { isInvocation, stepsOf, type Update } from "../../store/operations.ts";
 import type { Refusal } from "../../store/refusals.ts";
 import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../store/limits.ts";
 import { updateBytes } from "../../store/sizes.ts";
@@ -187,9 +187,7 @@ export class Room {
 
 /** Returns the size of an update that needs working space; 0 if it is small or writes no value. */
 function largeBytes(update: Update): number {
-  const writes = update.kind === "transaction"
-    ? update.steps.some(({ op }) => op === "set")
-    : update.kind !== "put" || update.value !== null;
+  const writes = isInvocation(update) || stepsOf(update).some(({ op }) => op === "set");
   const bytes = writes ? updateBytes(update) : 0;
   return bytes > SMALL_UPDATE_BYTES ? bytes : 0;
 }

@@ -1,12 +1,13 @@
 // `LeaseExpiry` on a lone state, without messages or saves, so that tests can afford many leases.
 import type { ServingNode } from "../../../src/node/execution/serving_node.ts";
 import { LeaseExpiry } from "../../../src/node/execution/lease_expiry.ts";
-import type { Entry } from "../../../src/store/entry.ts";
+import type { EntryDraft } from "../../../src/store/entry.ts";
+import type { Operation } from "../../../src/store/operations.ts";
 import type { ClientUpdate } from "../../../src/protocol/requests.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import type { Store, StoredLease } from "../../../src/store/store.ts";
 import { emptyState } from "../../support/states.ts";
-import { assertApplied, entryOf } from "../../support/operations.ts";
+import { assertApplied, converted } from "../../support/operations.ts";
 
 /** A node whose proposals are all chosen, each after a millisecond. */
 export class LeaseNode {
@@ -58,12 +59,13 @@ export class LeaseNode {
   }
 
   /** Applies an entry without telling `expiry`, like a catch-up. */
-  apply(entry: Entry): void {
+  apply({ updates = [], ...rest }: EntryDraft): void {
+    const entry = { ...rest, operations: updates as readonly Operation[] };
     for (const result of this.state.apply(entry, this.instanceNumber++)) assertApplied(result);
   }
 
-  entryOf(command: Omit<ClientUpdate, "session">): Entry {
-    return entryOf({ ...command, session: [0, "s", ++this.#updates] });
+  entryOf(command: Omit<ClientUpdate, "session">): EntryDraft {
+    return { updates: [converted({ ...command, session: [0, "s", ++this.#updates] })] };
   }
 
   transact(steps: Step[]): void {

@@ -112,7 +112,7 @@ Deno.test("an operator's request that meets a master's election is chosen or red
     const { memory } = cluster.node("A").state.members.find("E")!;
     const send = (name: string): Answers => {
       const common = { requestId: `+${name}`, timeoutMs: 30_000 };
-      if (kind === "quota") return cluster.propose(name, null, { steps: [{ op: "check", key: "" }], quota: 1e6 });
+      if (kind === "quota") return cluster.propose(name, null, { steps: [], quota: 1e6 });
       if (kind === "advance") return cluster.request(name, { operation: kind, instanceNumber: 1e6, ...common });
       const force = kind === "force" && { force: true } as const;
       return cluster.request(name, { operation: "remove", member: "E", memory, ...force, ...common });

@@ -1,5 +1,6 @@
 import { FlowControl } from "../../../src/node/flow/flow_control.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
+import type { Operation } from "../../../src/store/operations.ts";
 import { jsonBytes } from "../../../src/store/limits.ts";
 import { swapAscii } from "../../../src/system/platform/bytes.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -9,25 +10,22 @@ const PEERS = ["B", "C"];
 const VALUE = "x".repeat(70_000);
 const OTHER = "y".repeat(70_000);
 
-/** Its put is abridged, and its commit still needs a stream. */
-const ACCEPT: PeerMessage = {
-  type: "accept",
-  instanceNumber: 1,
-  proposalId: { number: 1, node: "A" },
-  value: {
-    operations: [
-      { kind: "put", session: [0, "s", 1], key: "a", value: VALUE },
-      { kind: "commit", call: { kind: "timer", key: "t", text: '["write"]' }, writes: [["b", OTHER]] },
-    ],
-  },
-};
+const session = [0, "s", 1] as const;
+
+function accept(instanceNumber: number, operation: Operation): PeerMessage {
+  return { type: "accept", instanceNumber, proposalId: { number: 1, node: "A" }, value: { operations: [operation] } };
+}
 
 function start() {
   const encoded: string[] = [];
+  let ids: string[] = [];
   const streamedTo = new Set<string>();
   const flow = new FlowControl(new VirtualCluster().node("A"), {
     sizeOf: jsonBytes,
-    send: (to, message) => void (message.type === "chunk" && streamedTo.add(to)),
+    send(to, message) {
+      if (message.type === "chunk") streamedTo.add(to);
+      if (message.type === "abridged") ids = Object(message.content).value.operations;
+    },
     report() {},
     drop: (reason) => assert(false, reason),
     swap: (text, pairs) => (encoded.push(text), swapAscii(text, pairs)),
@@ -39,13 +37,20 @@ function start() {
     return encoded.splice(0);
   };
   for (const peer of PEERS) fetch(peer, []);
-  return { fetch, broadcast, streamedTo };
+  return { fetch, broadcast, streamedTo, lastIds: () => ids };
 }
 
 Deno.test("an abridged accept is encoded once for all peers", () => {
   const { broadcast, streamedTo } = start();
+  // Its call is abridged, and its result still needs a stream.
+  const commit: Operation = {
+    kind: "commit",
+    call: { kind: "command", session, text: VALUE },
+    writes: [],
+    result: OTHER,
+  };
   for (const instanceNumber of [1, 2]) {
-    const texts = broadcast({ ...ACCEPT, instanceNumber });
+    const texts = broadcast(accept(instanceNumber, commit));
     assertEquals(texts.map((text) => JSON.parse(text).instanceNumber), [instanceNumber]);
     assert(!texts[0]!.includes(VALUE));
   }
@@ -53,8 +58,10 @@ Deno.test("an abridged accept is encoded once for all peers", () => {
 });
 
 Deno.test("a slice is abridged only for the peer that has its update", () => {
-  const { fetch, broadcast } = start();
-  fetch("B", JSON.parse(broadcast(ACCEPT)[0]!).value.operations.slice(0, 1));
+  const { fetch, broadcast, lastIds } = start();
+  const put: Operation = { kind: "put", session, key: "a", value: VALUE };
+  broadcast(accept(1, put));
+  fetch("B", lastIds());
   const slice = { since: 1, upTo: 2, changes: [[1, [["a", VALUE, 1], ["b", OTHER, 1]]]] } as const;
   const [forB, forC] = broadcast({ type: "slice", instanceNumber: 2, slice, size: { sum: 0, keys: 2, bytes: 0 } });
   assertEquals(forB?.includes(VALUE), false);

@@ -5,7 +5,15 @@ import type { Draft } from "../../../common/draft.ts";
 import { COMMAND_RESERVE_BYTES, MAX_CHANGE_BYTES, MAX_KEYS } from "../../../store/limits.ts";
 import { growthOfResult } from "../../../store/long_results.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../machine_keys.ts";
-import type { Commit, Invocation, Output, Policy, Put, Transaction, Write } from "../../../store/operations.ts";
+import {
+  type Commit,
+  type Invocation,
+  type Operation,
+  type Output,
+  type Policy,
+  stepsOf,
+  type Write,
+} from "../../../store/operations.ts";
 import { storedBytes } from "../../../store/rows/row.ts";
 import type { Step } from "../../../store/steps.ts";
 import { parseClosedHeader, versionIn } from "../../deploys/layout.ts";
@@ -154,13 +162,12 @@ export function isFinal({ code }: Refusal): boolean {
 }
 
 /** Returns why a client may not make this write beside a state machine, or `null`. */
-export function refusalOfWrite(write: Put | Transaction, data: MachineData): Refusal | null {
-  if (write.kind === "put") {
-    if (write.key !== "") return write.key.startsWith(MACHINE_PREFIX) ? REFUSALS.machineKey(write.key) : null;
+export function refusalOfWrite(write: Operation, data: MachineData): Refusal | null {
+  if (write.kind === "put" && write.key === "") {
     return write.value === null ? REFUSALS.deletesCommand(data.program.names.commands) : REFUSALS.conditionalCommand();
   }
-  for (const step of write.steps) {
-    const refusal = write.restores ? refusalOfRestore(step, data) : refusalOfStep(step);
+  for (const step of stepsOf(write)) {
+    const refusal = write.kind === "transaction" && write.restores ? refusalOfRestore(step, data) : refusalOfStep(step);
     if (refusal !== null) return refusal;
   }
   return null;

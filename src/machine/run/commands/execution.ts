@@ -93,7 +93,7 @@ export class Execution implements RunParts {
 
   /** Replaces a write that would bypass the machine. */
   #screen(item: Item): Item {
-    if (item.kind !== "put" && item.kind !== "transaction") return item;
+    if (isInvocation(item) || item.kind === "commit") return item;
     const refusal = refusalOfWrite(item, this.node.state.data);
     return refusal === null ? item : { kind: "rejection", session: item.session, refusal };
   }
