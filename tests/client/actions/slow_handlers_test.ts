@@ -69,7 +69,7 @@ workerTest(
 );
 
 workerTest(
-  "claims return to their default length after ten minutes without a blocked event loop",
+  "claims have their default length after ten minutes without blocking",
   async (connection, runtime) => {
     const leftMs = (): number => connection.post.listed()[0]!.at - connection.post.now;
     connection.post.order();
@@ -124,7 +124,7 @@ workerTest("a stopping worker does not wait for a handler that has timed out", a
 });
 
 workerTest(
-  "a process runs one action that may have crashed a worker at a time, even beside a worker that is never idle",
+  "a process runs one crash suspect at a time, also beside a busy worker",
   async (connection) => {
     const { post } = connection;
     const names = ["mail", "mailAll"];

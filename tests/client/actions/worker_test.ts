@@ -163,7 +163,7 @@ workerTest("a worker retries its live query until a node accepts it", async (con
 });
 
 workerTest(
-  "a result that the full store refuses keeps its claim, while other actions finish and fail",
+  "a result keeps its claim in a full store, while other actions finish and fail",
   async (connection) => {
     const { intercept, post } = connection;
     connection.intercept = (call, run) => /large|refused/.test(call) ? NO_ROOM : run();
