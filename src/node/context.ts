@@ -1,4 +1,4 @@
-import type { Runtime } from "../machine/run/runtime.ts";
+import type { MachineRuntime } from "../machine/run/machine_runtime.ts";
 import type { PaxosInstance } from "../paxos/instance/instance.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import type { Hello, LeaseView, SnapshotMessage } from "../protocol/messages.ts";
@@ -43,7 +43,7 @@ export interface Context {
     readonly proposals: PendingUpdates;
     readonly transfer: { readonly stage: object | null; readonly troubles: Diagnostic[] };
   };
-  readonly execution: { readonly runtime: Runtime };
+  readonly execution: { readonly runtime: MachineRuntime | null };
   createPiece<Args extends unknown[], Piece>(Class: new (...args: Args) => Piece, ...args: Args): Piece;
   heartbeatFields(to: string, known: Hello | null): Partial<Hello>;
   heartbeatReceived(from: string, hello: Hello): void;

@@ -154,8 +154,8 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Corrects the estimate of the round trip, unless the sample includes a slice of the state machine's calls. */
   override measureRoundTrip(askedAtMs: number): void {
-    const { execution: { runtime: { pacing } }, membership: { heartbeats: { roundTrips } } } = this;
-    if (askedAtMs >= pacing.busyUntilMs) roundTrips.quorumAnswered(askedAtMs);
+    const { execution: { runtime }, membership: { heartbeats: { roundTrips } } } = this;
+    if (runtime === null || askedAtMs >= runtime.scheduler.busyUntilMs) roundTrips.quorumAnswered(askedAtMs);
   }
 
   /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
@@ -215,14 +215,14 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
    */
   heartbeatFields(to: string, known: Hello | null): Partial<Hello> {
     const { membership, replication, execution: { runtime } } = this;
-    return { ...membership.heartbeatFields(to, known), ...replication.heartbeatFields(), ...runtime.tell(known) };
+    return { ...membership.heartbeatFields(to, known), ...replication.heartbeatFields(), ...runtime?.tell(known) };
   }
 
   /** @internal */
   heartbeatReceived(from: string, hello: Hello): void {
     this.membership.heartbeatReceived(from, hello);
     this.replication.stateChecksums.compare(from);
-    this.execution.runtime.hear(from);
+    this.execution.runtime?.hear(from);
   }
 
   // Inputs.
@@ -244,7 +244,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Runs the waiting queries and proposes the pending updates, then returns all effects since the last call. */
   override takeEffects(): Effect[] {
-    this.execution.runtime.queries?.afterInputs();
+    this.execution.runtime?.queries.afterInputs();
     return super.takeEffects() as Effect[];
   }
 
@@ -270,7 +270,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     const { membership, replication, execution, out } = this;
     if (!membership.machines.understands(from, message)) return out.drop(`${message.type}: of another state machine`);
     if ("proposalId" in message) {
-      execution.runtime.pacing.expectMessages();
+      execution.runtime?.scheduler.expectMessages();
       const isVote = message.type === "promise" || message.type === "accepted";
       if (isVote) membership.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
@@ -292,7 +292,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Proposes the pending entry, unless the host needs a turn first. */
   override offer(): void {
-    if (!this.execution.runtime.pacing.holdsEntries) super.offer();
+    if (!this.execution.runtime?.scheduler.holdsEntries) super.offer();
   }
 
   /** Checks this node's own entry, runs its commands, and records the promises behind the accept. */
@@ -338,7 +338,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** An entry may skip instances. */
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
     const applied = this.replication.apply(entry);
-    this.execution.runtime.applied(entry, applied.results);
+    this.execution.runtime?.applied(entry, applied.results);
     return applied;
   }
 
@@ -349,7 +349,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     super.catchUp(from, message);
     this.replication.stateChecksums.clear();
     this.replication.advanced();
-    this.execution.runtime.skipped();
+    this.execution.runtime?.skipped();
     if (message.snapshot.clusterId !== clusterId) this.membership.enterCluster();
     this.execution.skipped();
     this.membership.review();

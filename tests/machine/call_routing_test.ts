@@ -3,7 +3,6 @@ import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
-import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { machineOptions } from "./machines.ts";
 import { queryState } from "../support/queries.ts";
 
@@ -128,7 +127,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     const cluster = new Deployment(First, options);
     const [first, second] = cluster.order;
     cluster.deploy(Failing, first, second);
-    assert(machineRuntimeOf(cluster.node(first))!.rollout.failures.current !== null);
+    assert(cluster.node(first).execution.runtime!.rollout.failures.current !== null);
     const { handovers } = cluster;
     cluster.run(15_000);
     cluster.expect("ok");

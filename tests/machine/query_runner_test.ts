@@ -192,7 +192,7 @@ Deno.test("each name has its own turn, and counts the outcome and time of each q
   const { cluster, node, guard } = start();
   assertEquals(answersTo(cluster, [echo(1, 1), '["other"]', echo(-1, 2), echo(2, 4)]), [1, 0, "machine", 2]);
   assertEquals(guard.announced.map(({ calls }) => calls.length), [3, 1]);
-  const [echoes, others] = node.execution.runtime.reports.activity(() => true, true)!.queries;
+  const [echoes, others] = node.execution.runtime!.reports.activity(() => true, true)!.queries;
   assertEquals(echoes, { ...echoes!, name: "echo", runs: 3, ok: 2, refusal: 1, run_ms: 7 });
   assertEquals(others, { ...others!, name: "other", runs: 1, ok: 1, refusal: 0, run_ms: 0 });
 });

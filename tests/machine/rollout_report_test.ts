@@ -7,7 +7,6 @@ import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
 import { BY_PRICE, CENTS, Cents, EUROS, Euros } from "./shops.ts";
-import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import type { ClientUpdate } from "../../src/protocol/requests.ts";
 import { Call } from "../../src/machine/run/call.ts";
 import { machineOptions } from "./machines.ts";
@@ -83,7 +82,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
     assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));
-    assert(machineRuntimeOf(nodeOf(cluster, "B"))!.rollout.blocker!.next.includes("has failed"));
+    assert(nodeOf(cluster, "B").execution.runtime!.rollout.blocker!.next.includes("has failed"));
     assertEquals(changesLoggedBy(cluster, "B"), []);
     deploy(cluster, Euros, "B");
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
@@ -157,7 +156,7 @@ Deno.test("the 503 of a command has its cause, like that of a query", () => {
 Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {
   const cluster = new MachineCluster(machine({ ...EUROS, timeLimitMs: 10_000 }));
   const node = nodeOf(cluster, "A");
-  const { scheduler, timeLimit } = machineRuntimeOf(node)!.calls;
+  const { scheduler, timeLimit } = node.execution.runtime!;
   const { value, timer } = migrationCall(1);
   scheduler.usage.add("pages", new Call("maintenance", value), 9000);
   for (const laterMs of [0, 60_000, 180_000]) {

@@ -1,8 +1,6 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode } from "../../src/mod.ts";
 import { assertComplete, assertCurrent, assertNoEffect } from "../../src/machine/run/commands/invariants.ts";
-import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
-import { PLAIN_RUNTIME } from "../../src/machine/run/plain_runtime.ts";
 import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
 import type { Entry } from "../../src/store/entry.ts";
 import type { ClientUpdate } from "../../src/protocol/requests.ts";
@@ -23,8 +21,8 @@ const Counter = machine({
 
 const ADD: ClientUpdate = { value: '["add"]', session: [0, "direct", 1] };
 
-Deno.test("the built-in store has the plain runtime", () => {
-  assert(new VirtualCluster().node("A").execution.runtime === PLAIN_RUNTIME);
+Deno.test("the built-in store has no runtime", () => {
+  assert(new VirtualCluster().node("A").execution.runtime === null);
 });
 
 Deno.test("the stored form of a maintenance update never changes", () => {
@@ -72,7 +70,7 @@ Deno.test("a run without the output of a new command violates an invariant", () 
 });
 
 Deno.test("a query that bypasses the scheduler after a full slice violates an invariant", () => {
-  const { scheduler } = machineRuntimeOf(new MachineCluster(Counter).node("A"))!.calls;
+  const { scheduler } = new MachineCluster(Counter).node("A").execution.runtime!;
   const call = new Call("query", '["count"]');
   scheduler.charge(call, 100);
   assertThrows(() => scheduler.charge(call, 1), InvariantViolation);

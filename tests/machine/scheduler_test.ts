@@ -2,7 +2,6 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
-import { machineRuntimeOf } from "../../src/machine/run/machine_runtime.ts";
 import { machineOptions } from "./machines.ts";
 import { queryState } from "../support/queries.ts";
 
@@ -164,7 +163,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.command("plan", [1, 1000, "order", null]);
     cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
     assert(cluster.runUntil(() => countOf(cluster, "orders") === 2, 1100));
-    const waiting = () => [...machineRuntimeOf(cluster.node(firstOf(cluster)))!.background.waiting];
+    const waiting = () => [...cluster.node(firstOf(cluster)).execution.runtime!.background.waiting];
     assertEquals(waiting(), [["note", "no_room"]]);
     cluster.write({ value: null, steps: [], quota: 10_000_000 });
     cluster.run(7000);
@@ -179,7 +178,7 @@ sampledTest("any number of timers of a suspended command delay no other", (scale
   cluster.command("plan", [scale(2100, 5000), 1000, "loop", null]);
   cluster.command("plan", [1, 20_000, "order", null]);
   assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 20_200));
-  assertEquals([...machineRuntimeOf(cluster.node("B"))!.background.waiting], [["loop", "suspended"]]);
+  assertEquals([...cluster.node("B").execution.runtime!.background.waiting], [["loop", "suspended"]]);
 });
 
 /** Returns a cluster in which timers for a command that it lacks fall due in half a second. */
@@ -294,7 +293,7 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
     else for (let count = 0; count < 9; count++) ask(cluster, master, ["report", [1200, count]]);
     cluster.runUntil(() => runs === 2);
     cluster.run(1210);
-    cluster.node(master).execution.runtime.pacing.awaitRetry();
+    cluster.node(master).execution.runtime!.scheduler.awaitRetry();
     cluster.run(1400);
     assertEquals(runs, 2, kind);
     assert(cluster.runUntil(() => runs === 9, 15_000), kind);

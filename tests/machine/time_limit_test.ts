@@ -249,9 +249,9 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
   const before = reservationsIn(cluster);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
-  assert(master.execution.runtime.leave());
+  assert(master.execution.runtime!.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
-  assertEquals(master.execution.runtime.leave(), false);
+  assertEquals(master.execution.runtime!.leave(), false);
   assertEquals(reservationsIn(cluster) - before, 1);
 });
 
@@ -294,8 +294,8 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   cluster.request("A", request);
   cluster.run(1000);
   assertEquals(ran, ["A", "A", "A"]);
-  const { reports } = cluster.node("A").execution.runtime;
-  assertEquals([reports.takeCauseOf(1000), reports.takeCauseOf(1000)], ["the query count", null]);
+  const { timeLimit } = cluster.node("A").execution.runtime!;
+  assertEquals([timeLimit.takeCauseOf(1000), timeLimit.takeCauseOf(1000)], ["the query count", null]);
 });
 
 Deno.test("a slow command that no session records holds up no other", () => {

@@ -17,7 +17,6 @@ import { fileFindings } from "./rollout_report.ts";
 import type { BackgroundWork } from "../run/background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
-import type { Routing } from "../run/runtime.ts";
 import { shortName } from "../run/call_names.ts";
 import { UnboundCalls } from "./unbound_calls.ts";
 import { builtInOf } from "../run/built_ins.ts";
@@ -42,7 +41,7 @@ function describeFile({ code, model }: Program): File {
 }
 
 /** @internal */
-export class CallRouting implements Routing {
+export class CallRouting {
   /** Whether `differsFrom` holds for any peer, as of the last heartbeat or review. */
   isMixed = false;
   readonly unbound: UnboundCalls;
@@ -130,6 +129,7 @@ export class CallRouting implements Routing {
       this.#has(this.#file.calls, callOf(update));
   }
 
+  /** Returns whether work is waiting that this node can do, and the peer cannot. */
   hasWorkBeyond(peer: string): boolean {
     if (!this.differsFrom(peer)) return false;
     const waiting = [this.background.first, ...this.node.replication.proposals.all.map(({ update }) => update)];
@@ -216,6 +216,7 @@ export class CallRouting implements Routing {
     return finding?.code === "no_usable_file" ? { ...blocker, next: finding.next } : null;
   }
 
+  /** Returns the refusal of a query that has failed here, if the members' files explain that better than its error. */
   refusalOfQuery(text: string): Refusal | null {
     const blocker = this.#blockerOfAll;
     return blocker === null ? this.#refusalOfName(new Call("query", text)) : unavailable(blocker);

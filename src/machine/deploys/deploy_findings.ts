@@ -4,7 +4,6 @@ import { BuildsOfVersion, SET_BUILD_ID } from "./member_builds.ts";
 import type { Rollout } from "./rollout.ts";
 import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import { editedVersions } from "./deploy_record.ts";
-import { listOf, shortName } from "../run/call_names.ts";
 
 type Finding = FindingReport<FindingCode>;
 
@@ -42,34 +41,4 @@ export function buildIdFindings({ name }: MachineNode, rollout: Rollout): Findin
   if (!rollout.builds.lacksBuildId) return [];
   const text = `node ${name} has a version to deploy, but no buildId, so an abandoned build could convert the data`;
   return [{ code: "missing_build_id", text, next: SET_BUILD_ID }];
-}
-
-export function strandedTimerFindings({ name }: MachineNode, commands: readonly string[]): Finding[] {
-  if (commands.length === 0) return [];
-  return [{
-    code: "missing_command",
-    text: `the file of node ${name} cannot run the waiting timers of ${listOf(commands)}`,
-    next: "keep the command, give it a conversion in calls, or run `paxos machine cancel COMMAND --state all`",
-  }];
-}
-
-export function strandedActionFindings({ name }: MachineNode, actions: readonly string[]): Finding[] {
-  if (actions.length === 0) return [];
-  return [{
-    code: "missing_command",
-    text: `the file of node ${name} cannot run the waiting actions ${listOf(actions)}`,
-    next: "keep the name in actions, with a conversion if its argument has changed, cancel them, " +
-      `or rename them: paxos machine retry ${shortName(actions[0]!)} --as NEW`,
-  }];
-}
-
-export function unversionedTimerFindings({ name }: MachineNode, commands: readonly string[]): Finding[] {
-  if (commands.length === 0) return [];
-  return [{
-    code: "unversioned_timers",
-    text: `timers of ${listOf(commands)} have no stored version, so node ${name} runs them unconverted, ` +
-      "although they may be older than their entry in calls",
-    next: 'list them with `paxos machine timers`, and give .timers.retry their "id" or "name", ' +
-      'and the "version" that scheduled them',
-  }];
 }

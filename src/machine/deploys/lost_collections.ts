@@ -1,9 +1,10 @@
 // Finds the collections that have items, but that this node's file does not declare, as after a rename in the editor.
+import { foldersIn } from "../run/key_counts.ts";
+import { Workspace } from "../run/workspace.ts";
 import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
-import { endOfPrefix } from "../../common/key_order.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { listOf } from "../run/call_names.ts";
 
@@ -11,15 +12,8 @@ type PeerBuild = Hello["build"];
 
 /** Returns the names of the collections that have items. */
 function storedCollections({ state: { store } }: MachineNode): string[] {
-  const names: string[] = [];
-  // The library's own rows start with a dot, which sorts before all letters.
-  let [row] = store.rows.from(`${MACHINE_PREFIX}A`);
-  while (row?.[0].startsWith(MACHINE_PREFIX)) {
-    const [start, name] = /^[^/]*\/([^/]*)\//.exec(row[0]) ?? [];
-    if (name !== undefined) names.push(name);
-    [row] = store.rows.from(start === undefined ? `${row[0]}\0` : endOfPrefix(start));
-  }
-  return names;
+  // The library's own rows start with a dot.
+  return [...foldersIn(new Workspace(store.rows, false, Infinity), MACHINE_PREFIX)].filter((name) => name >= "A");
 }
 
 function hashOf(collections: readonly string[]): number {

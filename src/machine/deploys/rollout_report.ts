@@ -101,7 +101,7 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
   // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
   // a rollout, so it would otherwise hold up the rollback too.
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
-  // `indexTroubles` says why the switch waits.
+  // `IndexHealth` says why the switch waits.
   if (work === null && indexRank(rollout.indexes) < 0) return [];
   if (blocker?.kind !== "newer" || state.dataVersion.isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
   return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];

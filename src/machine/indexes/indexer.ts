@@ -1,4 +1,5 @@
-import type { CallParts } from "../run/call_parts.ts";
+import type { Scheduler } from "../run/scheduler.ts";
+import type { LiveQueries } from "../run/queries/live_queries.ts";
 import { type DerivedIndex, describeIndexFailure, type DueItem, type IndexFailure } from "./derived_index.ts";
 import { watchedKey } from "./reader.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -62,7 +63,12 @@ export class Indexer {
   readonly #wasOpen = new WeakMap<DerivedIndex, boolean>();
   readonly #logged = new WeakMap<DerivedIndex, Readonly<{ key: string | null; atMs: number }>>();
 
-  constructor(private readonly node: MachineNode, private readonly calls: CallParts) {}
+  constructor(
+    private readonly node: MachineNode,
+    private readonly scheduler: Scheduler,
+    private readonly timeLimit: TimeLimit,
+    private readonly live: LiveQueries,
+  ) {}
 
   /** Retries what has failed, and reports what has changed. Call this after each slice, and periodically. */
   review(): void {
@@ -80,7 +86,7 @@ export class Indexer {
     if (!all.some(hasWork)) return;
     this.#isScheduled = true;
     const isUrgent = all.some(({ isBuilding, backlog }) => isBuilding || backlog >= SLICE_ITEMS);
-    const collectMs = this.calls.live.isEmpty ? COLLECT_MS.unwatched : COLLECT_MS.watched;
+    const collectMs = this.live.isEmpty ? COLLECT_MS.unwatched : COLLECT_MS.watched;
     out.setTimer("index slice", isUrgent ? 0 : Math.max(this.#ranAtMs + collectMs - env.now(), 0));
   }
 
@@ -112,7 +118,7 @@ export class Indexer {
   /** Returns how long it took. */
   #runSlice(due: DerivedIndex[]): number {
     const { options, sizes, state: { program } } = this.node;
-    const { live, scheduler, timeLimit } = this.calls;
+    const { live, scheduler, timeLimit } = this;
     const suspect = this.#suspect;
     // The indexes take turns at going first, so that a slow function starves no other.
     due.push(...due.splice(0, suspect ? due.indexOf(suspect.index) : this.#slices++ % due.length));
@@ -188,7 +194,7 @@ export class Indexer {
     const { env, out } = this.node;
     const { failure, isBuilding } = index;
     const isOpen = failure === null && !isBuilding;
-    if (this.#wasOpen.get(index) !== isOpen) this.calls.live.invalidateAll();
+    if (this.#wasOpen.get(index) !== isOpen) this.live.invalidateAll();
     this.#wasOpen.set(index, isOpen);
     if (failure === null) return;
     const last = this.#logged.get(index);

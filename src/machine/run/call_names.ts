@@ -32,7 +32,7 @@ function subjectOf(call: Call): string | null {
 }
 
 /** A status must fit in a datagram. */
-const MAX_LISTED = 5;
+export const MAX_LISTED = 5;
 
 export function listOf(names: readonly string[]): string {
   return names.slice(0, MAX_LISTED).map(shortName).join(", ");

@@ -1,39 +1,43 @@
+import { Scheduler } from "./scheduler.ts";
+import { TimeLimit } from "./time_limit.ts";
+import { Execution, type Selection } from "./commands/execution.ts";
+import type { MachineNode, MachineTimer, RuntimeNode } from "./runtime_node.ts";
+import type { CommandRun, Overlong } from "../../protocol/messages.ts";
 import { BackgroundWork } from "./background_work.ts";
-import type { CallParts } from "./call_parts.ts";
-import type { Queries } from "./queries/queries.ts";
+import { Queries } from "./queries/queries.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "./commands/entry_run.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { CommandCall, CommitResult, OperationResult, Update } from "../../store/operations.ts";
 import { DENO, type Hello } from "../../protocol/heartbeat.ts";
-import type { MachineNode, MachineTimer } from "./runtime_node.ts";
 import { Speculation } from "./commands/speculation.ts";
-import type { Pacing, Reports, Runtime, SlowCall } from "./runtime.ts";
-import type { Rollout } from "../deploys/rollout.ts";
+import { Rollout } from "../deploys/rollout.ts";
 import { Maintenance } from "./maintenance.ts";
 import { rowNamedBy } from "./built_ins.ts";
 import { callOf } from "./call.ts";
-import { machineReports } from "./reports.ts";
+import { MachineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
 import { TrialLog } from "../deploys/build_trial.ts";
-import type { Selection } from "./commands/execution.ts";
 import { isMigration } from "./maintenance_updates.ts";
 
 /**
- * Runs a machine: its calls, timers, maintenance and deploys.
+ * Runs a machine: its calls, timers, maintenance and deploys. It is all that a node knows about running users' code.
  *
  * @internal
  */
-export class MachineRuntime implements Runtime {
-  readonly pacing: Pacing;
+export class MachineRuntime {
+  readonly scheduler: Scheduler;
+  readonly timeLimit: TimeLimit;
+  readonly rollout: Rollout;
   readonly queries: Queries;
   readonly background: BackgroundWork;
   readonly routing: CallRouting;
-  readonly reports: Reports;
+  readonly reports: MachineReports;
+  readonly timerAudit: TimerAudit;
+  readonly #execution: Execution;
   readonly #maintenance: Maintenance;
   readonly #indexer: Indexer;
-  readonly #timerAudit: TimerAudit;
   readonly #trialLog: TrialLog;
   readonly #source: CommandSource = {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
@@ -48,58 +52,61 @@ export class MachineRuntime implements Runtime {
       }),
   };
 
-  constructor(private readonly node: MachineNode, readonly calls: CallParts, readonly rollout: Rollout) {
-    this.pacing = calls.scheduler;
-    this.queries = calls.queries;
+  constructor(private readonly node: MachineNode) {
+    const scheduler = this.scheduler = node.createPiece(Scheduler, node);
+    const timeLimit = this.timeLimit = new TimeLimit(node);
+    const rollout = this.rollout = node.createPiece(Rollout, node);
+    this.#execution = node.createPiece(Execution, node, timeLimit, scheduler);
+    this.queries = new Queries(node, scheduler, timeLimit);
     this.#maintenance = new Maintenance(node);
-    this.#indexer = new Indexer(node, calls);
-    this.#timerAudit = new TimerAudit(node);
-    this.background = new BackgroundWork(
-      node,
-      node.replication.time,
-      calls.timeLimit,
-      this.#maintenance,
-      calls.scheduler,
-      rollout,
-    );
+    this.#indexer = new Indexer(node, scheduler, timeLimit, this.queries.live);
+    this.timerAudit = new TimerAudit(node);
+    this.background = new BackgroundWork(node, node.replication.time, timeLimit, this.#maintenance, scheduler, rollout);
     this.routing = new CallRouting(node, rollout, this.background);
-    calls.queries.screen = (call) => this.routing.screenQuery(call);
+    this.queries.screen = (call) => this.routing.screenQuery(call);
     this.#trialLog = new TrialLog(node, rollout.trial);
-    this.reports = machineReports(node, calls, rollout, this.routing, this.background, this.#timerAudit);
+    this.reports = new MachineReports(node, this);
   }
 
+  /** Returns whether this node would truncate the update's long argument when it puts the update in an entry. */
   cuts(update: Update): boolean {
-    return this.calls.execution.mayCut(update);
+    return this.#execution.mayCut(update);
   }
 
+  /** Returns the result of an applied command as its client gets it. */
   resultForClient(call: CommandCall, result: string): string {
     return rowNamedBy(callOf(call))?.forClient?.(this.node.state.store.rows, result) || result;
   }
 
+  /** Whether timers or maintenance are due, so that there must be an entry. `complete` adds them. */
   get hasDueCalls(): boolean {
     return this.background.isDue;
   }
 
+  /** Runs the selected calls and those that are due, and returns this node's own entry with its operations. */
   complete(entry: Entry, selection: Selection): Entry {
-    return this.calls.execution.complete(entry, selection, this.#source);
+    return this.#execution.complete(entry, selection, this.#source);
   }
 
+  /** Call this after each entry, before the next instance begins. */
   applied(entry: Entry, results: readonly OperationResult[]): void {
     const commits = results.filter((result): result is CommitResult => result.operation.kind === "commit");
-    this.calls.scheduler.decided();
-    this.calls.scheduler.counts.applied(commits);
-    this.calls.execution.applied(entry, results);
+    this.scheduler.decided();
+    this.scheduler.counts.applied(commits);
+    this.#execution.applied(entry, results);
     this.#indexer.applied(commits);
     if (!this.rollout.isSettled) this.rollout.failures.applied(commits);
     this.#maintenance.applied(commits);
     this.background.applied(entry, commits);
   }
 
+  /** Call this after a snapshot was installed. */
   skipped(): void {
-    this.calls.execution.reservation.expire();
-    this.calls.scheduler.decided();
+    this.#execution.reservation.expire();
+    this.scheduler.decided();
   }
 
+  /** Call this at the start, and whenever the state has changed. */
   review(): void {
     this.node.replication.time.review();
     if (!this.rollout.isSettled) this.#reviewBuild();
@@ -111,27 +118,28 @@ export class MachineRuntime implements Runtime {
   #reviewBuild(): void {
     this.#indexer.review();
     // A live query that was refused has read nothing, so no write would run it again.
-    if (this.rollout.review()) this.calls.live.invalidateAll();
+    if (this.rollout.review()) this.queries.live.invalidateAll();
     this.routing.review();
   }
 
   timerFired(name: MachineTimer | "sync"): void {
-    const { execution: { reservation }, live, scheduler } = this.calls;
+    const { reservation } = this.#execution;
     if (name === "sync") {
       this.node.replication.time.checkLead();
-      this.#timerAudit.advance(this.routing.isMixed);
+      this.timerAudit.advance(this.routing.isMixed);
       this.rollout.trial.announce();
       this.#trialLog.review();
     }
     if (name === "reservation") reservation.expire();
     if (name === "reservation check") reservation.check();
-    if (name === "next slice") scheduler.nextSlice();
-    if (name === "live queries") live.runDue();
+    if (name === "next slice") this.scheduler.nextSlice();
+    if (name === "live queries") this.queries.live.runDue();
     if (name === "index slice") this.#indexer.run();
     if ((name === "index slice" || name === "sync") && this.rollout.isSettled) this.#reviewBuild();
     if (name === "machine timer" || name === "reservation" || name === "index slice" || name === "sync") this.review();
   }
 
+  /** Returns the runtime's fields of a heartbeat to a peer. `known` is the last heartbeat from that peer. */
   tell(known: Hello | null): Partial<Hello> {
     const { options: { runtime = DENO }, state: { program: { name, idempotencyTtlMs } } } = this.node;
     return {
@@ -144,28 +152,31 @@ export class MachineRuntime implements Runtime {
     };
   }
 
+  /** Call this after each heartbeat of a peer. */
   hear(peer: string): void {
     this.routing.heard(peer);
     if (this.rollout.heard()) this.node.out.setTimer("machine timer", 0);
     this.#indexer.schedule();
   }
 
-  receive(report: SlowCall): void {
-    if (!("run" in report)) return this.calls.timeLimit.remember(report.overlong);
-    this.calls.execution.receive(report.run);
+  /** Handles a peer's report of a slow call. */
+  receive(report: { readonly run: CommandRun } | { readonly overlong: Overlong }): void {
+    if (!("run" in report)) return this.timeLimit.remember(report.overlong);
+    this.#execution.receive(report.run);
     this.background.leaveToPeer();
     this.background.review();
   }
 
+  /**
+   * Prepares for a shutdown. Returns whether the peers would be left waiting for its reservation if this node stopped
+   * now.
+   */
   leave(): boolean {
-    return this.calls.execution.reservation.leave();
+    return this.#execution.reservation.leave();
   }
 }
 
-/** For hosts and the simulator, which follow migrations and timers. */
-export function machineRuntimeOf(
-  node: { readonly execution: { readonly runtime: Runtime } } | null,
-): MachineRuntime | null {
-  const runtime = node?.execution.runtime;
-  return runtime instanceof MachineRuntime ? runtime : null;
+/** Returns `null` for a node without a machine. */
+export function createRuntime(node: RuntimeNode): MachineRuntime | null {
+  return node.state.hasMachine ? new MachineRuntime(node as MachineNode) : null;
 }

@@ -16,7 +16,6 @@ import type { Call } from "./call.ts";
 import { nameHashOf } from "./call_names.ts";
 import { CallCounts } from "./call_counts.ts";
 import { TimeUsage } from "./time_usage.ts";
-import type { Pacing } from "./runtime.ts";
 import type { MachineNode } from "./runtime_node.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
 
@@ -46,7 +45,7 @@ interface Account {
 }
 
 /** @internal */
-export class Scheduler implements Pacing {
+export class Scheduler {
   readonly usage: TimeUsage;
   readonly counts: CallCounts;
   /** When the last full slice ended. It is computed, because the node's clock is frozen during a step. */

@@ -1,3 +1,5 @@
+import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
+import { listOf, shortName } from "../run/call_names.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { ALL_TIMERS } from "./timer_rows.ts";
 import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
@@ -25,8 +27,8 @@ const PAUSE_MS = 30_000;
  * @internal
  */
 export class TimerAudit {
-  /** Those of the names in `commands` that belong to actions. */
-  readonly actions = new Set<string>();
+  /** Those of the names found that belong to actions. */
+  readonly #actions = new Set<string>();
   #cursor = TIMER_PREFIX;
   #nextPassAtMs = -Infinity;
   #pauseMs = PAUSE_MS;
@@ -42,12 +44,35 @@ export class TimerAudit {
 
   constructor(private readonly node: MachineNode) {}
 
-  get commands(): ReadonlySet<string> {
-    return this.#found.union(this.#foundLast);
+  /** `isReported` says whether the status already lists a command, because its timers are due. */
+  findings(isReported: (command: string) => boolean): FindingReport<FindingCode>[] {
+    const names = [...this.#found.union(this.#foundLast)];
+    const commands = names.filter((name) => !this.#actions.has(name) && !isReported(name));
+    const actions = names.filter((name) => this.#actions.has(name));
+    const stranded = (what: string, next: string): FindingReport<FindingCode> => (
+      { code: "missing_command", text: `the file of node ${this.node.name} cannot run the waiting ${what}`, next }
+    );
+    const findings: FindingReport<FindingCode>[] = [];
+    if (commands.length > 0) {
+      const next = "keep the command, give it a conversion in calls, or run `paxos machine cancel COMMAND --state all`";
+      findings.push(stranded(`timers of ${listOf(commands)}`, next));
+    }
+    if (actions.length > 0) {
+      const next = "keep the name in actions, with a conversion if its argument has changed, cancel them, " +
+        `or rename them: paxos machine retry ${shortName(actions[0]!)} --as NEW`;
+      findings.push(stranded(`actions ${listOf(actions)}`, next));
+    }
+    return findings;
   }
 
-  get unversioned(): ReadonlySet<string> {
-    return this.#doubted.union(this.#doubtedLast);
+  get notices(): FindingReport<FindingCode>[] {
+    const commands = [...this.#doubted.union(this.#doubtedLast)];
+    if (commands.length === 0) return [];
+    const text = `timers of ${listOf(commands)} have no stored version, so node ${this.node.name} runs them ` +
+      "unconverted, although they may be older than their entry in calls";
+    const next = 'list them with `paxos machine timers`, and give .timers.retry their "id" or "name", ' +
+      'and the "version" that scheduled them';
+    return [{ code: "unversioned_timers", text, next }];
   }
 
   /** Call this periodically. */
@@ -83,7 +108,7 @@ export class TimerAudit {
       // command in a peer's file, which is about to replace this node's.
       const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";
       if (isStranded) this.#found.add(name);
-      if (isStranded && isAction) this.actions.add(name);
+      if (isStranded && isAction) this.#actions.add(name);
     }
     this.#isFirstPass = false;
     if (this.#found.size + this.#doubted.size === 0 && data.blocker?.kind !== "newer") {

@@ -1,5 +1,6 @@
 // Reports the timers that have failed or cannot run. Callers without rights on keys may read a status, so it has the
 // names of commands, but neither arguments nor errors.
+import { MAX_LISTED, shortName } from "../run/call_names.ts";
 import type { Store } from "../../store/store.ts";
 import { type Activity, type Backlog, type Backlogs, withoutNames } from "../../protocol/activity.ts";
 import { DROPPED_KEY, droppedIn, KEPT_PREFIX } from "./timer_rows.ts";
@@ -13,14 +14,10 @@ import { backlogsOf } from "./backlogs.ts";
 
 /** How many failed timers are read for the names of their commands. */
 const SAMPLED_ROWS = 20;
-/** A status must fit in a datagram. */
-const MAX_NAMES = 5;
-const MAX_NAME_LENGTH = 100;
 /** An action is reported as unclaimed once it has been due for this long. Restarting its workers takes less time. */
 const UNCLAIMED_MS = 60_000;
 
-const shortened = (name: unknown): string =>
-  typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
+const shortened = (name: unknown): string => typeof name === "string" ? shortName(name) : "(invalid)";
 
 /** `waiting` has the reason for each command whose due timers cannot run. */
 export function timerReport(
@@ -43,11 +40,11 @@ export function timerReport(
     failed: sumOf([timers, ...actions], "failed"),
     ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
     dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
-    names: [...new Set(names.map(shortened))].slice(0, MAX_NAMES),
+    names: [...new Set(names.map(shortened))].slice(0, MAX_LISTED),
     waiting: [
       ...waiting,
       ...unclaimed.map(({ name }) => [name, "no_worker"] as const),
-    ].slice(0, MAX_NAMES).map(([name, reason]) => ({ name: shortened(name), reason })),
+    ].slice(0, MAX_LISTED).map(([name, reason]) => ({ name: shortened(name), reason })),
   };
 }
 

@@ -1,5 +1,4 @@
-import type { Runtime } from "../../machine/run/runtime.ts";
-import { createRuntime } from "../../machine/run/runtimes.ts";
+import { createRuntime, type MachineRuntime } from "../../machine/run/machine_runtime.ts";
 import type { Timers } from "../context.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
@@ -18,7 +17,6 @@ import { serveRead } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { MACHINE_TIMERS } from "../../machine/run/runtime_node.ts";
 
 /**
  * The part of a node that serves clients: their writes, reads and watches, and the calls of the state machine.
@@ -26,7 +24,7 @@ import { MACHINE_TIMERS } from "../../machine/run/runtime_node.ts";
  * @internal
  */
 export class Execution {
-  readonly runtime: Runtime;
+  readonly runtime: MachineRuntime | null;
   readonly writes: Writes;
   readonly reads: ReadBarrier;
   readonly watchers: Watchers;
@@ -37,9 +35,9 @@ export class Execution {
   readonly refusals: RecentRefusals;
 
   readonly timers: Timers = {
-    ...Object.fromEntries(MACHINE_TIMERS.map((name) => [name, () => this.runtime.timerFired(name)])),
+    ...Object.fromEntries(MACHINE_TIMERS.map((name) => [name, () => this.runtime?.timerFired(name)])),
     sync: () => {
-      this.runtime.timerFired("sync");
+      this.runtime?.timerFired("sync");
       this.progress.review(null);
     },
     deadline: () => this.writes.expire(),
@@ -103,7 +101,7 @@ export class Execution {
 
   /** Handles the messages of peers that concern calls or waiting clients, and ignores the others. */
   receiveFromPeer(message: PeerMessage): void {
-    if (message.type === "slow_run" || message.type === "overlong") this.runtime.receive(message);
+    if (message.type === "slow_run" || message.type === "overlong") this.runtime?.receive(message);
     // An answer to a poll may show that another node can serve the clients.
     else if (message.type === "position") this.redirectAll();
   }
@@ -116,7 +114,7 @@ export class Execution {
     if (this.node.replication.proposals.size < size) this.progress.settled();
     this.leaseExpiry.review();
     this.reads.review();
-    this.runtime.review();
+    this.runtime?.review();
   }
 
   /** Notifies the handlers that the node started or installed a snapshot. */
@@ -127,7 +125,7 @@ export class Execution {
     if (this.node.replication.proposals.size < size) this.progress.settled();
     this.leaseExpiry.review();
     this.reads.review();
-    this.runtime.review();
+    this.runtime?.review();
   }
 
   /** Redirects waiting clients to a node that can serve them, if there is one. */

@@ -22,7 +22,7 @@ export function respondToQuery(node: ServingNode, asker: Asker, read: ValueResul
   // A peer with other code may be able to answer.
   const redirect = read === "local"
     ? null
-    : redirection(node, node.execution.runtime.routing.peerForQuery(run.call.text));
+    : redirection(node, node.execution.runtime!.routing.peerForQuery(run.call.text));
   respond(node, asker, redirect ?? failureOf(node, run));
 }
 
@@ -57,14 +57,14 @@ export function queryNow(node: ServingNode, query: string, token: ReadToken | nu
     ? node.isMaster
     : node.state.clusterId === token.clusterId && node.instanceNumber > token.instance;
   if (!isCurrent || whyUnavailable(node) !== null) return false;
-  return batchAnswerOf(node, node.execution.runtime.queries?.runNow(query) ?? null);
+  return batchAnswerOf(node, node.execution.runtime?.queries.runNow(query) ?? null);
 }
 
 function batchAnswerOf(node: ServingNode, run: QueryRun | null): BatchAnswer {
   if (run === null) return false;
   if (run.failure === null) return run.text ?? (run.copy?.json ? [run.copy.json] : null);
   // Another node may be able to answer, if it has other code, or has not crashed in this query.
-  if (node.execution.runtime.routing.isMixed) return false;
+  if (node.execution.runtime?.routing.isMixed) return false;
   const result = failureOf(node, run);
   return result.cause === "refused" && result.code !== "fatal" && result;
 }
@@ -80,7 +80,8 @@ function withinOneMessage(answers: readonly BatchAnswer[]): BatchAnswer[] {
 }
 
 function failureOf(node: ServingNode, { call, failure }: QueryRun): RefusedResult {
-  const { name, options, execution: { runtime: { routing } } } = node;
+  const { name, options } = node;
+  const { routing } = node.execution.runtime!;
   const { error } = failure!;
   const { code, data, text } = refusalOf(error);
   const explained = routing.refusalOfQuery(call.text) ?? { code, text };

@@ -57,19 +57,19 @@ export function serveRead(parts: Parts, { address, requestId }: Asker, request: 
 
 /** The documented `get` selects all values or a query by its key. Nothing after this function does. */
 function parseRead(
-  { name, execution: { runtime: { queries } } }: ServingNode,
+  { name, execution: { runtime } }: ServingNode,
   request: ReadRequest,
 ): Read | RefusedResult {
   if (request.operation === "list") return { kind: "list", page: request };
   if (request.operation === "leases") return { kind: "leases", page: request };
   const { key = "", batch, token, local, after } = request;
-  const call = queries !== null && isQuery(key) ? new Call("query", key, token) : null;
+  const call = runtime !== null && isQuery(key) ? new Call("query", key, token) : null;
   if (local && after !== undefined) {
     if (call !== null) return { kind: "live query", call, seen: after };
     return refusal("busy", `node ${name} cannot watch this key as a query: read it instead`);
   }
   if (batch !== undefined) {
-    if (queries === null) return refusal("unsupported", NO_BATCHES);
+    if (runtime === null) return refusal("unsupported", NO_BATCHES);
     if (!batch.every(isQuery)) return refusal("refused", "a batch can hold only queries", "invalid");
     return { kind: "queries", calls: batch.map((text) => new Call("query", text, token)), isBatch: true };
   }
@@ -113,7 +113,7 @@ function answer(
       if (read.isBatch && !asker.isInProcess && node.execution.budget.allowance < Infinity) {
         return respond(node, asker, OVER_BUDGET);
       }
-      return node.execution.runtime.queries!.ask(asker, read, deadlineMs, (runs) => {
+      return node.execution.runtime!.queries.ask(asker, read, deadlineMs, (runs) => {
         if (read.isBatch) respondToBatch(node, asker, consistency, runs, nodeInstanceNumber);
         else respondToQuery(node, asker, consistency, runs[0]!);
       });

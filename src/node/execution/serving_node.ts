@@ -1,4 +1,4 @@
-import type { Runtime } from "../../machine/run/runtime.ts";
+import type { MachineRuntime } from "../../machine/run/machine_runtime.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import type { StoredLease } from "../../store/store.ts";
 import type { Context } from "../context.ts";
@@ -17,7 +17,7 @@ export interface ServingNode extends Context {
   readonly membership: Membership;
   readonly replication: Replication;
   readonly execution: {
-    readonly runtime: Runtime;
+    readonly runtime: MachineRuntime | null;
     readonly leaseExpiry: { remainingMsOf(lease: StoredLease): number | undefined };
     readonly budget: AnswerBudget;
     readonly progress: Progress;

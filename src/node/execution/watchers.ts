@@ -119,7 +119,7 @@ export class Watchers {
     this.#park<QueryNews>(
       asker,
       deadlineMs,
-      (wake) => node.execution.runtime.queries!.live.subscribe(call, { seen, wake }),
+      (wake) => node.execution.runtime!.queries.live.subscribe(call, { seen, wake }),
       (news) => {
         if (typeof news !== "string") return respondToQuery(node, asker, "local", news);
         if (news === "no_room") noteLack(node, "watchers");
@@ -135,7 +135,7 @@ export class Watchers {
    */
   reviewQueries(): void {
     this.#sweep();
-    this.node.execution.runtime.queries?.live.review();
+    this.node.execution.runtime?.queries.live.review();
   }
 
   /**
@@ -247,10 +247,10 @@ export class Watchers {
 
   /** Call this when an instance was applied. */
   applied(): void {
-    const { instanceNumber, state: { store: { history } }, execution: { runtime: { queries } } } = this.node;
+    const { instanceNumber, state: { store: { history } }, execution: { runtime } } = this.node;
     const unseen = this.#unseen;
     this.#unseen = instanceNumber;
-    const live = queries?.live.isEmpty ? undefined : queries?.live;
+    const live = runtime?.queries.live.isEmpty ? undefined : runtime?.queries.live;
     if (this.#subscriptions.isEmpty && live === undefined) return;
     if (unseen > instanceNumber || unseen < history.from(instanceNumber)) {
       live?.invalidateAll();
@@ -273,7 +273,7 @@ export class Watchers {
    */
   skipped(): void {
     this.node.state.store.history.covers(this.node.instanceNumber);
-    this.node.execution.runtime.queries?.live.invalidateAll();
+    this.node.execution.runtime?.queries.live.invalidateAll();
     this.applied();
   }
 

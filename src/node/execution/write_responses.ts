@@ -34,7 +34,7 @@ export function responseTo(node: ServingNode, update: Update, known: SessionResu
   const { instanceNumber, result = null, revision } = known;
   const { store } = node.state;
   const text = update.kind === "command" && result !== null
-    ? node.execution.runtime.resultForClient(update, result)
+    ? node.execution.runtime!.resultForClient(update, result)
     : result;
   const chosen: Draft<ProposedResult> = { result: "proposed", outcome: "chosen", instanceNumber, text };
   if (revision === undefined) return chosen;
@@ -68,7 +68,7 @@ function notChosen(node: ServingNode, update: Update, refusal: SessionResult & R
     ...response,
     text: code === "sessions_full" ? SESSIONS_FULL : text,
     ...(update.kind === "command" &&
-      { code: node.execution.runtime.routing.codeForClient(code, "commands", update.text) }),
+      { code: node.execution.runtime!.routing.codeForClient(code, "commands", update.text) }),
     ...(data && { data }),
     ...(code === "step" && update.kind === "transaction" && failedStepOf(text)),
   };

@@ -68,7 +68,8 @@ export class Writes {
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(node, asker, this.outcomeOf(update, known));
-    const redirect = redirection(node, node.delegate ?? node.execution.runtime.routing.peerForCommand(update, node));
+    const peer = node.delegate ?? node.execution.runtime?.routing.peerForCommand(update, node) ?? null;
+    const redirect = redirection(node, peer);
     if (redirect !== null) return respond(node, asker, redirect);
     // Only a short, single write waits at a node that has yet to join.
     const mayWait = (update.kind === "put" || update.kind === "command") && bytes <= MAX_ENTRY_BYTES;
@@ -116,10 +117,10 @@ export class Writes {
 
   /** Hands over the waiting commands that only a peer can run, as after a switch of the version. */
   #redirectCommands(): void {
-    const { node, node: { replication: { proposals }, execution: { runtime: { routing } } } } = this;
-    if (proposals.size === 0 || !routing.isMixed) return;
+    const { node, node: { replication: { proposals }, execution: { runtime } } } = this;
+    if (proposals.size === 0 || !runtime?.routing.isMixed) return;
     for (const { update, asker } of proposals.all) {
-      const redirect = redirection(node, routing.peerForCommand(update, node));
+      const redirect = redirection(node, runtime.routing.peerForCommand(update, node));
       if (redirect !== null && proposals.settle(update.session)) respond(node, asker, redirect);
     }
   }

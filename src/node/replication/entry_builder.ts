@@ -1,3 +1,4 @@
+import type { Operation } from "../../store/operations.ts";
 import type { Draft } from "../../common/draft.ts";
 import type { Entry, EntryDraft } from "../../store/entry.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
@@ -38,7 +39,7 @@ export class EntryBuilder {
     const skipTo = replication.instanceSkip.target;
     if (skipTo > instanceNumber) return leaseExpiry.addTo({ skipTo });
     let draft = replication.proposals.nextEntry(state.members, replication.entrySize.maxBytes);
-    if (draft?.updates === undefined && runtime.hasDueCalls) draft = { ...draft, updates: [] };
+    if (draft?.updates === undefined && runtime?.hasDueCalls) draft = { ...draft, updates: [] };
     return leaseExpiry.addTo(membership.memberChanges.addTo(draft));
   }
 
@@ -55,6 +56,8 @@ export class EntryBuilder {
     if (now !== null && now > state.now) entry.now = now;
     // Without the time, the updates stay pending, or they would run at the time of the last write.
     const selected = now === null ? [] : proposals.recheck(updates);
-    return runtime.complete(entry, room.select(selected, entrySize.maxBytes));
+    const selection = room.select(selected, entrySize.maxBytes);
+    // Without a machine, no update is a call.
+    return runtime?.complete(entry, selection) ?? { ...entry, operations: selection.items as readonly Operation[] };
   }
 }

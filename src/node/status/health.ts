@@ -73,7 +73,7 @@ export class Health {
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
     if (!reach || this.#pending.size >= MAX_PENDING) return this.#answer(asker, null, reach);
-    this.node.execution.runtime.pacing.expectMessages(REACH_MS);
+    this.node.execution.runtime?.scheduler.expectMessages(REACH_MS);
     this.#beginPoll(asker);
     this.review();
   }
@@ -113,7 +113,7 @@ export class Health {
     const { value } = defaultKeyValue(node);
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
-    const { machine, timers, troubles } = node.execution.runtime.reports.status(this.#awaitedPeers);
+    const { machine, timers, troubles = [] } = node.execution.runtime?.reports.status(this.#awaitedPeers) ?? {};
     const timeAheadMs = node.replication.time.aheadMs;
     this.node.execution.progress.review(poll);
     return {
@@ -134,7 +134,7 @@ export class Health {
       voters: this.#voters(poll),
       troubles: this.#diagnostics(troubles),
       rules: { version: PROTOCOL_VERSION, next: null, lacking: [] },
-      ...(node.execution.runtime.queries !== null && { takesBatches: true }),
+      ...(node.execution.runtime !== null && { takesBatches: true }),
       ...(programs.length > 0 && { programs }),
       ...(machine !== undefined && { machine }),
       ...this.size,
@@ -153,9 +153,9 @@ export class Health {
     const usage = this.#usage();
     const { replication: { room }, execution: { runtime } } = this.node;
     const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
-    const refusals = [...this.node.execution.refusals.list(), ...runtime.reports.findings(this.#awaitedPeers)];
+    const refusals = [...this.node.execution.refusals.list(), ...runtime?.reports.findings(this.#awaitedPeers) ?? []];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
-    const notices = runtime.reports.notices?.(this.#awaitedPeers) ?? [];
+    const notices = runtime?.reports.notices(this.#awaitedPeers) ?? [];
     return { usage, ...(transfer !== null && { transfer }), ...lacks, ...(notices.length > 0 && { notices }) };
   }
 
@@ -184,7 +184,7 @@ export class Health {
       leases: store.contents.liveLeases,
       leaseBytes: store.leases.bytes,
       maxLeaseBytes: MAX_LEASE_BYTES,
-      ...this.node.execution.runtime.reports.usage(),
+      ...this.node.execution.runtime?.reports.usage(),
     };
   }
 

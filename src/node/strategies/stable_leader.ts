@@ -151,7 +151,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       const leader = this.#leader;
       if (leader === null || !this.#mayHaveLeader) return null;
       if (!this.voters.includes(leader) || this.membership.heartbeats.saveTimes.isSlow(leader)) return null;
-      if (this.execution.runtime.routing.hasWorkBeyond(leader)) return null;
+      if (this.execution.runtime?.routing.hasWorkBeyond(leader)) return null;
       if (this.isUnderLoad()) return leader;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
       return this.membership.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands
@@ -307,7 +307,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       const isAhead = message.instanceNumber > this.instanceNumber;
       // A peer with other code may have work that only it can do. Under load, its prepares can all come too late.
       const mayNeedLead = message.type === "prepare" && this.#leader === null &&
-        this.execution.runtime.routing.differsFrom(from);
+        this.execution.runtime?.routing.differsFrom(from);
       if (isAhead || mayNeedLead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
     }
 
@@ -339,7 +339,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
-        if (isNew && this.execution.runtime.routing.peerForCommand(update, this) === null) {
+        if (isNew && !this.execution.runtime?.routing.peerForCommand(update, this)) {
           this.replication.proposals.addForwarded(update, untilMs);
         }
       }

@@ -54,12 +54,12 @@ export function surplusMemory({ node }: ServerView): number {
 
 /** Keeps the node free of slow queries and timers until a refused client has retried. */
 export function awaitRetry(node: Node): void {
-  node.execution.runtime.pacing.awaitRetry();
+  node.execution.runtime?.scheduler.awaitRetry();
 }
 
 /** Returns `null` if the node has no state machine. */
 export function activityOf(node: Node, isVisible: (type: CallType, name: string) => boolean): Activity | null {
-  return node.execution.runtime.reports.activity(isVisible, node.execution.health.isInTouch);
+  return node.execution.runtime?.reports.activity(isVisible, node.execution.health.isInTouch) ?? null;
 }
 
 /** Returns whether the node runs a state machine, and so takes commands and queries. */

@@ -3,7 +3,6 @@ import { timersIn } from "../../machine/timers/timer_rows.ts";
 import { CALL_MS } from "../world/host.ts";
 import type { Drill } from "./drill.ts";
 import { chainOf } from "../faults/losses.ts";
-import { machineRuntimeOf } from "../../machine/run/machine_runtime.ts";
 
 export const TURNS_RULE = "commands and due timers take turns, so that neither starves the other";
 
@@ -37,7 +36,7 @@ export function takeTurns(drill: Drill): void {
   }
   const keepWriting = driver.beginWrites(Infinity);
   // A timer may rightly wait, as for room in the store or for its command.
-  const isExcused = () => hosts.some(({ node }) => machineRuntimeOf(node)?.background.waiting.size);
+  const isExcused = () => hosts.some(({ node }) => node?.execution.runtime?.background.waiting.size);
   for (let round = 0; round < ROUNDS; round++) {
     const key = nextTimer(drill);
     if (

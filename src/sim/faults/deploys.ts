@@ -7,7 +7,6 @@ import type { Build } from "../storms/subject.ts";
 import type { World } from "../world/world.ts";
 import { hasHealthyQuorum } from "./losses.ts";
 import type { Plan, Span } from "./fault_profile.ts";
-import { machineRuntimeOf } from "../../machine/run/machine_runtime.ts";
 
 const CALLS_PER_ROLLOUT = 12;
 
@@ -67,5 +66,5 @@ export function unfinishedMigration(hosts: readonly Host[]): string | null {
 
 /** Returns whether a migration has halted at the quota, as it should. Only an operator can then make room. */
 export function isMigrationOverQuota({ node }: Host): boolean {
-  return causeOfCode(machineRuntimeOf(node)?.rollout.failures.current?.code) === "no_room";
+  return causeOfCode(node?.execution.runtime?.rollout.failures.current?.code) === "no_room";
 }

@@ -85,7 +85,7 @@ export class BatchWorkload {
 
   #takesBatches(name: string): boolean {
     const node = this.world.hosts.get(name)?.node;
-    return !!node?.execution.runtime.queries;
+    return !!node?.execution.runtime?.queries;
   }
 
   /** This follows no redirects, so commands go to the master. */

@@ -138,8 +138,8 @@ Deno.test("every node counts folded results under their command", () => {
   const post = jobs();
   assertEquals(foldedIn(run(post, records("a", "b"))), 2);
   for (const node of post.cluster.nodes) {
-    const { calls } = Object(node.execution.runtime);
-    assertEquals(calls.scheduler.counts.report("commands", (_: string, name: string) => name === "record")[0].ok, 2);
+    const { counts } = node.execution.runtime!.scheduler;
+    assertEquals(counts.report("commands", (_, name) => name === "record")[0]!.ok, 2);
   }
 });
 

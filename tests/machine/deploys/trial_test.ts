@@ -114,7 +114,7 @@ Deno.test("a node whose peers have another protocol reports a file that may not 
     cluster.Machine = Machine;
     cluster.restart(["A"], { hasHeardOtherProtocol: () => true });
     cluster.run(10_000);
-    const { troubles } = cluster.node("A").execution.runtime.reports.status([]);
+    const { troubles } = cluster.node("A").execution.runtime!.reports.status([]);
     assertEquals(troubles.map(({ code }) => code), reason === null ? [] : ["unfit_file"]);
     if (reason !== null) assert(troubles[0]!.text.includes(reason), troubles[0]!.text);
   }

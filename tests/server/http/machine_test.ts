@@ -5,7 +5,6 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "../..
 import { systemTest } from "../../permissions.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster } from "./service.ts";
-import { machineRuntimeOf } from "../../../src/machine/run/machine_runtime.ts";
 
 /** Takes 100,000 bytes as JSON, and twice that in a response. */
 const LONGEST = '"'.repeat(49_999);
@@ -179,7 +178,7 @@ systemTest("each route charges a call to the caller's token, whichever one the r
   await cluster.ask("GET", "/queries/echo", { authorization: "Bearer app" });
   const charged = new Set<string>();
   for (const { node } of cluster.servers.running.values()) {
-    machineRuntimeOf(node)!.calls.scheduler.usage.add = (_, { text, token }) =>
+    node.execution.runtime!.scheduler.usage.add = (_, { text, token }) =>
       void charged.add(`${JSON.parse(text)[1]} ${token}`);
   }
   const ask = (method: string, path: string, body?: unknown) =>

@@ -13,7 +13,6 @@ import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { MODES } from "../../machine/machine_cluster.ts";
 import { longTest } from "../../permissions.ts";
-import { machineRuntimeOf } from "../../../src/machine/run/machine_runtime.ts";
 import Conveyor from "../../machine/examples/conveyor.ts";
 
 function runDrill(Machine: new () => Replicable, nodeClass: NodeClass, changes: Subject = {}) {
@@ -60,5 +59,5 @@ Deno.test("a storm does not blame the nodes for a timer whose command was remove
   const New = machine({ name: "renamed", collections: {}, commands: { chime() {} }, sample: () => ["chime"] });
   const earlierBuilds = [{ createMachine: () => new Old(), sample: () => "plan" }];
   const { violation, node } = runDrill(New, MasterNode, { earlierBuilds, stormMs: STORM_MS });
-  assertEquals([violation, [...machineRuntimeOf(node)!.background.waiting]], [null, [["ring", "missing"]]]);
+  assertEquals([violation, [...node.execution.runtime!.background.waiting]], [null, [["ring", "missing"]]]);
 });

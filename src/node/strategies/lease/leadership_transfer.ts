@@ -41,27 +41,27 @@ export function LeadershipTransfer<B extends Constructor<ReplicatedValue & Leasi
 
     override timerFired(name: TimerName): void {
       super.timerFired(name);
-      const { membership: { heartbeats, heartbeats: { saveTimes } }, execution: { runtime: { routing } } } = this;
+      const { membership: { heartbeats, heartbeats: { saveTimes } }, execution: { runtime } } = this;
       if (name === LEAVE) this.#leavesUntilMs = this.env.now() + this.lease.windowMs;
       if (name === "sync") this.#yieldToBetter();
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
       if (!leaves || !this.isMaster) return;
       const peers = this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer));
-      const able = peers.filter((peer) => routing.compareAsMaster(peer) >= 0);
+      const able = peers.filter((peer) => runtime === null || runtime.routing.compareAsMaster(peer) >= 0);
       for (const peer of name === LEAVE && able.length === 0 ? peers : able) this.out.send(peer, TICKET_REQUEST);
     }
 
     #yieldToBetter(): void {
-      const { env, instanceNumber, execution: { runtime: { routing } } } = this;
-      if (!routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
-      const better = this.peers.filter((peer) => routing.compareAsMaster(peer) > 0);
+      const { env, instanceNumber, execution: { runtime } } = this;
+      if (!runtime?.routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
+      const better = this.peers.filter((peer) => runtime.routing.compareAsMaster(peer) > 0);
       if (better.length > 0) this.#yielded = { atMs: env.now(), instanceNumber };
       for (const peer of better) this.out.send(peer, TICKET_REQUEST);
     }
 
     override receive(from: string, message: PeerMessage): void {
       if (message.type === "ticket_request") {
-        if (this.env.now() < this.#leavesUntilMs && this.execution.runtime.routing.isMixed) return;
+        if (this.env.now() < this.#leavesUntilMs && this.execution.runtime?.routing.isMixed) return;
         return this.out.send(from, { type: "position", ...this.membership.polls.position, ticket: this.drawTicket() });
       }
       super.receive(from, message);

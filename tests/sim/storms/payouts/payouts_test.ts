@@ -9,7 +9,6 @@ import type { Operation, Write } from "../../../../src/store/operations.ts";
 import { FollowingNode } from "../../../../src/mod.ts";
 import { ACTION_PREFIX } from "../../../../src/machine/actions/rows.ts";
 import { resultKey } from "../../../../src/machine/timers/timer_rows.ts";
-import { machineRuntimeOf } from "../../../../src/machine/run/machine_runtime.ts";
 import type { Input } from "../../../../src/node/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
@@ -83,7 +82,7 @@ const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, k
 function withoutFolding(Base: NodeClass): NodeClass {
   return class extends (Base as typeof FollowingNode) {
     override step(input: Input): void {
-      machineRuntimeOf(this)!.background.dueAfter = () => [];
+      this.execution.runtime!.background.dueAfter = () => [];
       super.step(input);
     }
   };
@@ -92,7 +91,7 @@ function withoutFolding(Base: NodeClass): NodeClass {
 /** Stores the results of a report although it has run them. */
 class KeepsFoldedResults extends FollowingNode {
   override step(input: Input): void {
-    const { execution: { runtime } } = this;
+    const runtime = this.execution.runtime!;
     if (!Object.hasOwn(runtime, "complete")) {
       const complete = runtime.complete.bind(runtime);
       runtime.complete = (...given) => {
