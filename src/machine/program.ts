@@ -75,7 +75,7 @@ export interface IndexFunction {
   readonly prefix: string;
   /**
    * Returns a function from a stored item to its unique entry, or to `null` if the index leaves it out. It indexes the
-   * item as the file's conversions will leave it, and throws what the machine's code throws.
+   * item as the build's conversions will leave it, and throws what the machine's code throws.
    */
   open(keys: Pick<Keys, "peek">): (key: string, text: string) => string | null;
   /** Present if the index is unique. Splits an entry into the start that no other may have, and its item. */
@@ -119,7 +119,7 @@ export interface DeployRecord {
    */
   readonly timersSince?: Readonly<{ version: number; revision: number }>;
   /**
-   * The latest versions that have changed calls. A timer from before such a version must not run in a file whose
+   * The latest versions that have changed calls. A timer from before such a version must not run in a build whose
    * `calls` no longer lists that version's changes.
    */
   readonly changedCalls?: readonly number[];
@@ -142,13 +142,13 @@ export interface CallHistory {
     version: number,
     run: (call: string) => string | undefined,
   ): string | undefined;
-  /** Returns whether the file can run a timer once these steps have finished. */
+  /** Returns whether the build can run a timer once these steps have finished. */
   canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
   /** Returns whether a timer that is assumed to have this version would run differently if it were in fact older. */
   changesOlderTimers(command: string, version: number): boolean;
 }
 
-/** What a file declares about its actions. */
+/** What a build declares about its actions. */
 export interface DeclaredActions {
   readonly names: readonly string[];
   /** Throws unless a worker of this version may claim now. Returns a function from a stored call to its argument. */
@@ -157,7 +157,7 @@ export interface DeclaredActions {
   canRun(call: unknown, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
 }
 
-/** What the file of a machine declares about its data. */
+/** What a build declares about its data. */
 export interface DataModel {
   readonly version: number;
   /** The oldest version of the data that it can migrate. */
@@ -215,7 +215,9 @@ export interface Program {
   readonly model: DataModel;
   readonly calls: CallHistory;
   readonly actions: DeclaredActions;
-  /** Tells apart the files of one version (see `build_id.ts`). If the file declares no ID, the host may set one. */
+  /**
+   * Distinguishes the builds of one version (see `build_id.ts`). If the machine declares no ID, the host may set one.
+   */
   buildId: string | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
   migrate(keys: Keys, place: CommandPlace): void;

@@ -215,14 +215,18 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
    */
   heartbeatFields(to: string, known: Hello | null): Partial<Hello> {
     const { membership, replication, execution: { runtime } } = this;
-    return { ...membership.heartbeatFields(to, known), ...replication.heartbeatFields(), ...runtime?.tell(known) };
+    return {
+      ...membership.heartbeatFields(to, known),
+      ...replication.heartbeatFields(),
+      ...runtime?.heartbeatFields(known),
+    };
   }
 
   /** @internal */
   heartbeatReceived(from: string, hello: Hello): void {
     this.membership.heartbeatReceived(from, hello);
     this.replication.stateChecksums.compare(from);
-    this.execution.runtime?.hear(from);
+    this.execution.runtime?.heartbeatReceived(from);
   }
 
   // Inputs.

@@ -43,16 +43,16 @@ export interface Hello {
     }
   >;
   /**
-   * Hashes of a machine's file. `shape` covers all that decides which calls it can run, `source` the text of
+   * Hashes of a machine's code. `shape` covers all that decides which calls it can run, `source` the text of
    * its calls, and `indexSource` that of its indexes. `calls` has the names of the calls, unless the receiver is known
    * to have the same shape.
    */
-  readonly file?: Readonly<
+  readonly code?: Readonly<
     { shape: number; source: number; indexSource?: number; calls?: Record<"commands" | "queries", readonly number[]> }
   >;
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;
-  /** The `idempotencyTtlMs` of its file. */
+  /** The `idempotencyTtlMs` of its build. */
   readonly idempotencyTtlMs?: number;
   /** The weight of the sender's store, the most that its host can hold, and the largest entry it can save. */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;

@@ -80,7 +80,7 @@ export const COMMAND_RESERVE_BYTES: number = LEASED_RESERVE_BYTES / 2;
 export const MAX_CALL_WEIGHT = 10_000_000;
 
 /** Maximum size of the result of such a command. */
-export const MAX_KEYED_RESULT_BYTES = 100_000;
+export const MAX_MACHINE_RESULT_BYTES = 100_000;
 
 /** Maximum size of a timer's command with its argument. */
 export const MAX_TIMER_BYTES = 10_000;

@@ -20,7 +20,7 @@ Deno.test("followers leave the expiry of answers to the leader, unless that is d
   assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, 10_000));
 });
 
-Deno.test("answers expire while a migration waits for their room", () => {
+Deno.test("answers expire while a migration waits for their space", () => {
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 10_000 }));
   cluster.write(add("long", "k"));
   cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });

@@ -123,7 +123,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     assertEquals(cluster.nodes.flatMap((node) => node.execution.refusals.list()), []);
   });
 
-  Deno.test(`the old file serves after a failed switch, and the lease comes to rest, ${mode}`, () => {
+  Deno.test(`the old build serves after a failed switch, and the lease comes to rest, ${mode}`, () => {
     const cluster = new Deployment(First, options);
     const [first, second] = cluster.order;
     cluster.deploy(Failing, first, second);

@@ -1,4 +1,4 @@
-// Nodes whose files differ under one version of a machine, and the time that its queries see.
+// Nodes whose builds differ under one version of a machine, and the time that its queries see.
 import { machine } from "../../src/machine/machine.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";

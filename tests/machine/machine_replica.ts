@@ -67,7 +67,7 @@ export class MachineReplica {
     return keys.writes;
   }
 
-  /** Switches to the file's version, and runs all pages. */
+  /** Switches to the build's version, and runs all pages. */
   migrate(): this {
     let pages = 0;
     do {

@@ -127,7 +127,7 @@ function words(step?: MigrationStep) {
   return new Machine();
 }
 
-Deno.test("during a conversion, a call reads as much as before, and a key without room for its marker waits", () => {
+Deno.test("during a conversion, a call reads as much as before, and a key without space for its marker waits", () => {
   const next = words(each("words", (word) => `${word}!`));
   const keys = [...Array.from({ length: 45_000 }, (_, id) => `${id}`), "z"];
   const items = { words: keys.map((key) => [key, "abc"] as const) };

@@ -82,7 +82,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a new period takes effect in a full store, and keeps a run that waits for room", () => {
+Deno.test("a new period takes effect in a full store, and keeps a run that waits for space", () => {
   const cluster = new MachineCluster(every(10_000));
   cluster.write({ key: "ballast", value: "x".repeat(50_000) });
   cluster.write({ value: null, steps: [], quota: 1000 });

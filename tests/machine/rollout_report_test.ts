@@ -120,7 +120,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a node whose file lacks a version is unready, and says which", async () => {
+Deno.test("a node whose build lacks a version is unready, and says which", async () => {
   const cluster = new MachineCluster(Euros);
   deploy(cluster, machine({ ...BY_PRICE, versions: { 3: { calls: {} } } }), "A");
   await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");
@@ -165,7 +165,7 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   assertEquals(node.execution.health.size.refusals, undefined);
 });
 
-Deno.test("a switch that lacks room says so", async () => {
+Deno.test("a switch that lacks space says so", async () => {
   const cluster = new MachineCluster(Euros);
   cluster.write({ value: null, steps: [], quota: 2000 });
   cluster.command("fill", 1);

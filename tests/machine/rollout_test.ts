@@ -119,7 +119,7 @@ Deno.test("a slow host does not let a switch take effect whose first page would 
   assertEquals(versions(cluster), [1, 1, 1]);
 });
 
-Deno.test("a full store takes a new version, and a growing migration leaves room for commands", () => {
+Deno.test("a full store takes a new version, and a growing migration leaves space for commands", () => {
   const cluster = new MachineCluster(Mail);
   const deployAll = (Machine: MachineCluster["Machine"]) => {
     cluster.Machine = Machine;

@@ -15,7 +15,7 @@ export function keyOf(collection: string, key: Key): string {
   return `_machine/${collection}/${encodeKey(key)}`;
 }
 
-/** Gives a machine the rows that another file has written. Unlike `migrate`, it neither converts nor checks them. */
+/** Gives a machine the rows that another build has written. Unlike `migrate`, it neither converts nor checks them. */
 export function takeOver<M extends AnyMachine>(machine: M, from: AnyMachine): M {
   machine.restore(from.save());
   return machine;

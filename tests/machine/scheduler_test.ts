@@ -155,7 +155,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  Deno.test(`timers that find no room delay no other command's, and all run once there is room, ${mode}`, () => {
+  Deno.test(`timers that find no space delay no other command's, and all run once there is space, ${mode}`, () => {
     const cluster = start(nodeClass);
     cluster.command("order");
     // More than one entry holds.

@@ -183,7 +183,7 @@ Deno.test("timers that throw or loop are logged, and one whose command is missin
   assertEquals(timersOf(cluster), 0);
 });
 
-Deno.test("a timer that meets a full store blocks nothing else, and runs once there is room", () => {
+Deno.test("a timer that meets a full store blocks nothing else, and runs once there is space", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.write({ value: null, steps: [], quota: 100_000 });
   cluster.write({ key: "ballast", value: "x".repeat(60_000) });
@@ -202,7 +202,7 @@ Deno.test("a timer that meets a full store blocks nothing else, and runs once th
   assertEquals(timersOf(cluster), 0);
 });
 
-Deno.test("many timers without room are tried at a low rate, and run beside a periodic one once there is room", () => {
+Deno.test("timers in a full store are tried at a low rate, and run beside a periodic one once there is space", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.write({ value: JSON.stringify(new Array(50).fill(["set", [2000, "grow", 500]])) });
   cluster.write({ key: "ballast", value: "x".repeat(40_000 + COMMAND_RESERVE_BYTES) });

@@ -142,7 +142,7 @@ sampledTest("a unique index refuses exactly the writes that a simple model refus
     let model = new Map<string, string>();
     let service = directory(false);
     for (let step = 0; step < 60; step++) {
-      // The first file lets duplicates in.
+      // The first build lets duplicates in.
       if (step === 10) service = takeOver(directory(), service);
       const writes = Array.from({ length: 1 + random.below(3) }, write);
       const next = new Map(model);

@@ -18,7 +18,7 @@ export function declaredActions(catalog: Catalog, model: DeclaredModel): Declare
         const text = `the worker has version ${version}, and the data has version ${model.version}: finish the deploy`;
         throw new RefusalError({ code: "awaits_upgrade", text });
       }
-      // A migration that the file no longer has may have had such a step too.
+      // A migration that the build no longer has may have had such a step too.
       const step = model.steps.findLast(({ kind, target }) => kind === "eachTimer" && target === name);
       const since = Math.max(
         unchangedSince(calls.changes, "commands", name, model.version),

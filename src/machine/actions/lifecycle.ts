@@ -17,7 +17,7 @@
 //
 // A command creates a pending action, and a restore may create a held one. "Lapsed" is running or suspect after the
 // claim's time. "Claimed" is any state in which the worker's token is still current, which includes lapsed and
-// abandoned. A recording action has only a timer with its result, which can wait for a migration or for room, or fail
+// abandoned. A recording action has only a timer with its result, which can wait for a migration or for space, or fail
 // and be retried, without repeating the side effect.
 //
 // Two properties follow (C18 in safety.md). Every action ends or waits for an operator, because each claim uses up an
@@ -204,7 +204,7 @@ export function rename(keys: Keys, action: Action, now: number, name: string, pr
   if (isRunning(action) && !action.held && action.at > now) return "it is running: try again when it has ended";
   const { actions, model } = program;
   const [oldName, argument, stated] = action.call;
-  // A file that lacks the old name has the conversions under the new one, including any `eachTimer` that has passed
+  // A build that lacks the old name has the conversions under the new one, including any `eachTimer` that has passed
   // this action by.
   const source = actions.names.includes(oldName) ? action.call : [name, argument, { ...Object(stated), renamed: true }];
   const argumentOf = actions.open(keys, source[0], model.version);

@@ -16,7 +16,7 @@ export const RESULT_PREFIX = `${MACHINE_PREFIX}.results/`;
 
 /**
  * A `suspect` is running too, but if its claim lapses, it must not share a worker with another suspect. The first three
- * names have the same length, so that claiming and renewing need no room in a full store.
+ * names have the same length, so that claiming and renewing need no space in a full store.
  */
 const STATES = ["pending", "running", "suspect", "failed"] as const;
 

@@ -26,7 +26,7 @@ import {
   MAX_CLAIM_MS,
 } from "./worker_protocol.ts";
 import { fnv1a } from "../../common/hash.ts";
-import { MAX_KEYED_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
+import { MAX_MACHINE_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
 import { refusalOf } from "../run/machine_errors.ts";
 import { invalidArgument, RefusalError } from "../../store/refusals.ts";
 import type { Keys, Program } from "../program.ts";
@@ -45,7 +45,7 @@ import type { Rows } from "../run/workspace.ts";
 import { fromJson } from "../../common/json.ts";
 
 /** A batch of claims ends once it has this size, so that the action that crosses it still fits in the result. */
-const BATCH_BYTES = MAX_KEYED_RESULT_BYTES / 2;
+const BATCH_BYTES = MAX_MACHINE_RESULT_BYTES / 2;
 
 type Failure = Readonly<{ id: string; error: string }>;
 type Request = Readonly<{ name: string; limit?: number; version?: number; suspects?: boolean }>;
@@ -92,7 +92,7 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
     if (state !== "running") continue;
     for (const claim of lapsed) if (due.length < maxCount) due.push(...prune(keys, claim));
   }
-  // Due actions are handed out even if the file does not declare their name, as during a deploy or after a rollback.
+  // Due actions are handed out even if the build does not declare their name, as during a deploy or after a rollback.
   if (due.length + lapsed.length === 0 && !actions.names.includes(name)) {
     throw new RefusalError({ code: "unknown_name", text: `${name} is no action of this machine: add it to actions` });
   }

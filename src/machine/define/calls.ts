@@ -4,7 +4,7 @@ import { tryParse } from "../../common/json.ts";
 import { type AnswerTaker, withoutArgument } from "../run/call.ts";
 import { invalidArgument, machineFailure, RefusalError, usageHint } from "../../store/refusals.ts";
 import type { SingleCall } from "../../store/operations.ts";
-import { MAX_KEYED_RESULT_BYTES, utf8Bytes } from "../../store/limits.ts";
+import { MAX_MACHINE_RESULT_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./collection_types.ts";
 import { Random } from "./random.ts";
@@ -103,9 +103,9 @@ function refuseMisplacedKey([name, argument]: Call, call: SingleCall): void {
 
 export function withinResultLimit(result: string | undefined): string | undefined {
   const bytes = utf8Bytes(result ?? "");
-  if (bytes <= MAX_KEYED_RESULT_BYTES) return result;
+  if (bytes <= MAX_MACHINE_RESULT_BYTES) return result;
   throw machineFailure(
-    `the result takes ${bytes} bytes, and ${MAX_KEYED_RESULT_BYTES} is the limit: use a query for the rest`,
+    `the result takes ${bytes} bytes, and ${MAX_MACHINE_RESULT_BYTES} is the limit: use a query for the rest`,
   );
 }
 

@@ -71,7 +71,7 @@ export function createProgram(catalog: Catalog): Program {
     command(keys, command, place) {
       const collections = catalog.open(keys);
       if (command.kind === "timer") {
-        // The nodes schedule a recurring command themselves, so it counts as a call of the file's own version.
+        // The nodes schedule a recurring command themselves, so it counts as a call of the build's own version.
         const deploy = isRecurrenceKey(command.key) ? {} : catalog.deployIn(keys);
         const call = new TimerCall(calls, deploy, tryParse(command.text)).in(calls.version, model.steps);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");

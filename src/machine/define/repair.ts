@@ -14,7 +14,7 @@ import { toJson } from "./plain_json.ts";
 export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
   const { model, collections } = catalog;
   const [name, id] = itemAt(key);
-  // The items of a collection that the file no longer declares can still be deleted.
+  // The items of a collection that the build no longer declares can still be deleted.
   if (!key.startsWith(MACHINE_PREFIX) || name === "" || (value !== null && !(collections.has(name) && isEncoded(id)))) {
     throw invalidArgument(
       `${quote(key)} is not the key of an item: copy one from paxos kv list ${MACHINE_PREFIX}COLLECTION/`,

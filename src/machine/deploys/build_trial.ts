@@ -1,6 +1,6 @@
-// Keeps a new file out of service until it is known to fit the stored data as well as the file that it replaces (C19 in
-// safety.md). The comparison is with a peer, so that an old misfit blocks no hotfix. A build that has passed is never
-// tried again, so that the items of a newer release can neither make it unready nor block a rollback to it.
+// Keeps a new build out of service until it is known to fit the stored data as well as the build that it replaces (C19
+// in safety.md). The comparison is with a peer, so that an old misfit blocks no hotfix. A build that has passed is
+// never tried again, so that the items of a newer release can neither make it unready nor block a rollback to it.
 import { misfitsOf } from "../indexes/schema_checks.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { fnv1a } from "../../common/hash.ts";
@@ -22,7 +22,7 @@ type PeerBuild = Hello["build"];
 /** A build that has served this long, for lack of a peer to compare it with, has passed. */
 const SERVED_MS = 600_000;
 
-/** Why a file fits the data less well than a peer's. */
+/** Why a build fits the data less well than a peer's. */
 export type Objection = { readonly misfits: Misfits } | { readonly renamed: string };
 
 /** @internal */
@@ -33,7 +33,7 @@ export class BuildTrial {
 
   constructor(private readonly node: MachineNode, private readonly builds: MemberBuilds) {}
 
-  /** Whether the build has yet to pass. Data that the file cannot use at all, as during a restore, proves nothing. */
+  /** Whether the build has yet to pass. Data that the build cannot use at all, as during a restore, proves nothing. */
   get isPending(): boolean {
     const { options, state } = this.node;
     this.#hasPassed ||= options.servedBuilds?.hasOwn === true;
@@ -45,8 +45,8 @@ export class BuildTrial {
   /** Whether this node must leave all calls to its peers. If no peer can take them, it serves whatever it has found. */
   get holdsCalls(): boolean {
     if (!this.isPending) return false;
-    // A node that is cut off must not run a call when it is back, before it has heard a heartbeat.
-    return this.#servingPeers.length > 0 || this.builds.isUninformed || (!this.#hearsQuorum && !this.#isBeyondDoubt);
+    // A node that is cut off must not run a call when it is back, before it has received a heartbeat.
+    return this.#servingPeers.length > 0 || this.builds.isUninformed || (!this.#reachesQuorum && !this.#isBeyondDoubt);
   }
 
   /** Whether some stored items have not been checked once. */
@@ -69,20 +69,20 @@ export class BuildTrial {
     return null;
   }
 
-  /** What a peer with a better file would object to. A node without a quorum cannot find out whether there is one. */
+  /** What a peer with a better build would object to. A node without a quorum cannot find out whether there is one. */
   get doubt(): Objection | null {
-    if (this.#hearsQuorum || this.isChecking) return null;
+    if (this.#reachesQuorum || this.isChecking) return null;
     const renamed = this.#renameBeside(undefined);
     const [misfits] = this.misfits;
     return renamed !== undefined ? { renamed } : misfits === undefined ? null : { misfits };
   }
 
-  /** Returns whether a serving peer's file fits more of these items. */
+  /** Returns whether a serving peer's build fits more of these items. */
   fitsPeerBetter(misfits: Misfits): boolean {
     return this.#servingPeers.some((peer) => !peer?.isChecking && exceeds(misfits, peer));
   }
 
-  tell(): Pick<NonNullable<PeerBuild>, "isOnTrial" | "isChecking" | "misfits"> {
+  heartbeatFields(): Pick<NonNullable<PeerBuild>, "isOnTrial" | "isChecking" | "misfits"> {
     const misfits = this.misfits.map(({ name, count }) => [fnv1a(name), count] as const);
     return {
       ...(this.isPending && { isOnTrial: true }),
@@ -104,9 +104,9 @@ export class BuildTrial {
 
   /** Sends heartbeats if the counts have changed. Call this periodically, because they can change with every write. */
   announce(): void {
-    const told = JSON.stringify(this.tell());
-    if (told !== this.#announced) this.node.membership.heartbeats.renew();
-    this.#announced = told;
+    const fields = JSON.stringify(this.heartbeatFields());
+    if (fields !== this.#announced) this.node.membership.heartbeats.renew();
+    this.#announced = fields;
   }
 
   /** A node that was down, or has a new disk, must also check the items that it has missed. */
@@ -123,13 +123,13 @@ export class BuildTrial {
     const mayObject = (peer: PeerBuild): boolean =>
       this.#renameBeside(peer) !== undefined || (!isClean && !!peer?.isChecking);
     if (serving.length > 0) return this.objection === null && !serving.some(mayObject);
-    // A silent peer may come back with a file that fits.
-    const hasHeardAll = peers.every((peer) => heartbeats.of(peer) !== null);
-    return hasHeardAll || state.dataVersion.isEmpty ||
-      (this.#isBeyondDoubt && this.#hearsQuorum && !this.builds.isUninformed);
+    // A silent peer may come back with a build that fits.
+    const reachesAll = peers.every((peer) => heartbeats.of(peer) !== null);
+    return reachesAll || state.dataVersion.isEmpty ||
+      (this.#isBeyondDoubt && this.#reachesQuorum && !this.builds.isUninformed);
   }
 
-  /** Whether no peer could raise an objection, whatever its file. */
+  /** Whether no peer could raise an objection, whatever its build. */
   get #isBeyondDoubt(): boolean {
     return this.misfits.length === 0 && this.#renameBeside(undefined) === undefined;
   }
@@ -138,7 +138,7 @@ export class BuildTrial {
     return seemingRename(this.node, peer);
   }
 
-  get #hearsQuorum(): boolean {
+  get #reachesQuorum(): boolean {
     const { name: self, state: { members }, membership: { heartbeats } } = this.node;
     return members.hasQuorum((name) => name === self || heartbeats.of(name) !== null);
   }
@@ -158,7 +158,7 @@ function exceeds({ name, count }: Misfits, peer: PeerBuild): boolean {
   return count > misfitsOf(peer, name);
 }
 
-// Reports how a node's file fits the stored items. The keys of items are in parentheses, which `withoutItems` removes.
+// Reports how a node's build fits the stored items. The keys of items are in parentheses, which `withoutItems` removes.
 
 /** A status should fit in a datagram. */
 const MAX_REPORTED = 3;
@@ -188,7 +188,7 @@ export function trialTroubles({ name, options }: MachineNode, trial: BuildTrial)
   );
 }
 
-/** Reports items that only a peer's file accepts. That is a notice, because a harmless deploy can cause it. */
+/** Reports items that only a peer's build accepts. That is a notice, because a harmless deploy can cause it. */
 export function otherSchemaFindings({ name }: MachineNode, trial: BuildTrial): FindingReport<FindingCode>[] {
   const misfits = trial.isPending ? undefined : trial.misfits.find((own) => trial.fitsPeerBetter(own));
   if (misfits === undefined) return [];

@@ -1,5 +1,5 @@
-// During a deploy, members have different files. Their heartbeats say what each can run, so that calls, the leadership
-// and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own file, and
+// During a deploy, members have different builds. Their heartbeats say what each can run, so that calls, the leadership
+// and the lease can move to a node that can run them. Heartbeats are only hints: a proposer checks its own build, and
 // if it cannot run a command, puts the refusal in its entry.
 import type { Hello } from "../../protocol/messages.ts";
 import { type Invocation, isInvocation, type Update } from "../../store/operations.ts";
@@ -13,7 +13,7 @@ import { type Refusal, REFUSALS } from "../../store/refusals.ts";
 import { DENO } from "../../protocol/heartbeat.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { Rollout } from "./rollout.ts";
-import { fileFindings } from "./rollout_report.ts";
+import { unusableBuildFindings } from "./rollout_report.ts";
 import type { BackgroundWork } from "../run/background_work.ts";
 import type { CallType } from "../../protocol/activity.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -26,10 +26,10 @@ const PROBE_INTERVAL_MS = 250;
 /** A peer gets no calls once it has left this many of those requests unanswered. */
 const MAX_UNANSWERED = 4;
 
-type File = NonNullable<Hello["file"]>;
-type Member = Pick<Hello, "build" | "file">;
+type Code = NonNullable<Hello["code"]>;
+type Member = Pick<Hello, "build" | "code">;
 
-function describeFile({ code, model }: Program): File {
+function hashesOf({ code, model }: Program): Code {
   const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
   const data = [model.version, model.oldest, Object.keys(model.indexes).sort(), model.steps.map(({ id }) => id)];
   return {
@@ -45,7 +45,7 @@ export class CallRouting {
   /** Whether `differsFrom` holds for any peer, as of the last heartbeat or review. */
   isMixed = false;
   readonly unbound: UnboundCalls;
-  readonly #file: File;
+  readonly #code: Code;
   readonly #unanswered = new Map<string, number>();
   #probedAtMs = -Infinity;
 
@@ -55,15 +55,15 @@ export class CallRouting {
     private readonly background: BackgroundWork,
   ) {
     this.unbound = new UnboundCalls(node);
-    this.#file = describeFile(node.state.program);
+    this.#code = hashesOf(node.state.program);
   }
 
-  tell(known: Hello | null): Pick<Hello, "file"> {
-    const { calls: _, ...hashes } = this.#file;
-    return { file: known?.file?.shape === hashes.shape ? hashes : this.#file };
+  heartbeatFields(known: Hello | null): Pick<Hello, "code"> {
+    const { calls: _, ...hashes } = this.#code;
+    return { code: known?.code?.shape === hashes.shape ? hashes : this.#code };
   }
 
-  heard(peer: string): void {
+  heartbeatReceived(peer: string): void {
     this.#unanswered.delete(peer);
     this.review();
   }
@@ -83,7 +83,7 @@ export class CallRouting {
     if (hello === null) return false;
     // A mistake can be in an index function, which `shape` does not cover.
     const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
-    return hello.file?.shape !== this.#file.shape || hasMistake || hello.build?.wantsLease === true ||
+    return hello.code?.shape !== this.#code.shape || hasMistake || hello.build?.wantsLease === true ||
       this.#compareIndexes(peer) !== 0 ||
       (hello.build?.id !== this.node.state.program.buildId && this.rollout.builds.hasStepsAhead);
   }
@@ -91,9 +91,9 @@ export class CallRouting {
   /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */
   hasOtherSource(peer: string): boolean {
     const { options, state: { program } } = this.node;
-    const { build, file, runtime = DENO } = this.node.membership.heartbeats.of(peer) ?? {};
+    const { build, code, runtime = DENO } = this.node.membership.heartbeats.of(peer) ?? {};
     return build?.version === program.model.version && runtime === (options.runtime ?? DENO) &&
-      (file?.source !== this.#file.source || file.indexSource !== this.#file.indexSource);
+      (code?.source !== this.#code.source || code.indexSource !== this.#code.indexSource);
   }
 
   /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
@@ -102,19 +102,19 @@ export class CallRouting {
   }
 
   /** Returns `undefined` if the names are unknown. */
-  #callsOf({ file }: Member): File["calls"] {
-    return file?.shape === this.#file.shape ? this.#file.calls : file?.calls;
+  #callsOf({ code }: Member): Code["calls"] {
+    return code?.shape === this.#code.shape ? this.#code.calls : code?.calls;
   }
 
-  /** Returns the names in a call that a file is known to lack. */
-  #missing(calls: File["calls"], call: Call): string[] {
+  /** Returns the commands or queries in a call that are not among `calls`; none if `calls` is unknown. */
+  #missing(calls: Code["calls"], call: Call): string[] {
     const known = calls?.[call.kind === "query" ? "queries" : "commands"];
     return known === undefined
       ? []
       : call.names.filter((name) => !name.startsWith(".") && !known.includes(fnv1a(name)));
   }
 
-  #has(calls: File["calls"], call: Call): boolean {
+  #has(calls: Code["calls"], call: Call): boolean {
     return this.#missing(calls, call).length === 0;
   }
 
@@ -126,7 +126,7 @@ export class CallRouting {
   #runsHere(update: Invocation): boolean {
     // A migration that closes the machine does so on every node, so a peer could not run the call either.
     return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
-      this.#has(this.#file.calls, callOf(update));
+      this.#has(this.#code.calls, callOf(update));
   }
 
   /** Returns whether work is waiting that this node can do, and the peer cannot. */
@@ -153,7 +153,7 @@ export class CallRouting {
   peerForQuery(text: string): string | null {
     if (!this.isMixed) return null;
     const call = new Call("query", text);
-    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#file.calls, call);
+    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#code.calls, call);
     return this.#pick(call, runsHere, () => true);
   }
 
@@ -184,7 +184,7 @@ export class CallRouting {
   }
 
   /**
-   * The better master is a node that can switch the version, then one whose file fits the data, then one that can read
+   * The better master is a node that can switch the version, then one whose build fits the data, then one that can read
    * more of its indexes, and then one that has all the other's commands and more. This order does not depend on the
    * load, so the lease does not move back and forth.
    */
@@ -193,14 +193,14 @@ export class CallRouting {
     if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
     const { version, isEmpty } = this.node.state.dataVersion;
     const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
-    const own = this.rollout.tell();
+    const own = this.rollout.heartbeatFields();
     if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
     const fits = this.rollout.builds.fitsData(own);
     if (!fits || !this.rollout.builds.fitsData(hello)) {
       return Number(this.rollout.builds.fitsData(hello)) - Number(fits);
     }
     if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
-    const ours = new Set(this.#file.calls?.commands);
+    const ours = new Set(this.#code.calls?.commands);
     const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
     return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
   }
@@ -212,11 +212,11 @@ export class CallRouting {
   get #blockerOfAll(): Blocker | null {
     const { blocker } = this.rollout;
     if (blocker === null || this.rollout.builds.isUninformed) return null;
-    const [finding] = fileFindings(this.node, this.rollout, []);
+    const [finding] = unusableBuildFindings(this.node, this.rollout, []);
     return finding?.code === "no_usable_file" ? { ...blocker, next: finding.next } : null;
   }
 
-  /** Returns the refusal of a query that has failed here, if the members' files explain that better than its error. */
+  /** Returns the refusal of a query that has failed here, if the members' builds explain that better than its error. */
   refusalOfQuery(text: string): Refusal | null {
     const blocker = this.#blockerOfAll;
     return blocker === null ? this.#refusalOfName(new Call("query", text)) : unavailable(blocker);
@@ -227,7 +227,7 @@ export class CallRouting {
     const { name: self, peers } = this.node;
     const { isUninformed } = this.rollout.builds;
     if (!isUninformed && !this.isMixed) return null;
-    const missing = this.#missing(this.#file.calls, call);
+    const missing = this.#missing(this.#code.calls, call);
     const isDeployed = (name: string): boolean =>
       peers.some((peer) =>
         this.differsFrom(peer) &&
@@ -239,8 +239,8 @@ export class CallRouting {
   }
 
   /**
-   * A name that a peer has refused as unknown is part of a deploy if this node's file has it. Only the response says
-   * so, because the replicated result must not depend on this node's file.
+   * A name that a peer has refused as unknown is part of a deploy if this node's build has it. Only the response says
+   * so, because the replicated result must not depend on this node's build.
    */
   codeForClient(code: string, kind: CallType, call: string): string {
     if (code !== "unknown_name") return code;

@@ -8,7 +8,7 @@ import type { Program } from "../program.ts";
 import { mayConvert } from "./deploy_record.ts";
 
 /**
- * How this node's file relates to the stored data. It differs between nodes, so applying an output may use only
+ * How this node's build relates to the stored data. It differs between nodes, so applying an output may use only
  * `version`.
  */
 export interface DataVersion {

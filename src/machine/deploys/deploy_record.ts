@@ -65,8 +65,8 @@ export function mayConvert({ deploy }: Layout, buildId: string | undefined): boo
 }
 
 /**
- * Returns the versions whose steps in the file differ from those that took effect. Ignores a migration that was deleted
- * or emptied.
+ * Returns the versions whose steps in the build differ from those that took effect. Ignores a migration that was
+ * deleted or emptied.
  */
 export function editedVersions(model: DataModel, { deploy }: Layout): number[] {
   return [...new Set(model.steps.map(({ version }) => version))].filter((version) => {

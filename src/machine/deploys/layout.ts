@@ -1,5 +1,5 @@
 // The shape of a machine's data is itself data: the header has its version, and one row has the pending
-// steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
+// steps. Replicas apply writes to these as to any row, so they agree whatever their builds declare (C12 in safety.md).
 import { tryParse } from "../../common/json.ts";
 import type { DataModel, DeployRecord, PlannedStep } from "../program.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
@@ -116,7 +116,7 @@ export function blockerOf(model: Declared, version: number, { steps }: Layout): 
   if (model.version > version) {
     return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
   }
-  // The library closes single collections, so a file whose step lacks `uses` must wait for the whole step.
+  // The library closes single collections, so a build whose step lacks `uses` must wait for the whole step.
   const isNarrow = ({ id, uses }: PendingStep) => uses && model.steps.some((step) => step.id === id && step.uses);
   if (steps.filter(isExclusive).every(isNarrow)) return null;
   const text = `the state machine is migrating to version ${version}`;

@@ -1,4 +1,4 @@
-// Finds the collections that have items, but that this node's file does not declare, as after a rename in the editor.
+// Finds the collections that have items, but that this node's build does not declare, as after a rename in the editor.
 import { foldersIn } from "../run/key_counts.ts";
 import { Workspace } from "../run/workspace.ts";
 import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
@@ -21,7 +21,7 @@ function hashOf(collections: readonly string[]): number {
 }
 
 /** Leaves out the names unless the peer may need them, so that a heartbeat usually fits in one packet. */
-export function tellCollections(
+export function collectionFields(
   { state: { program: { collections } } }: MachineNode,
   known: Hello | null,
 ): Pick<NonNullable<PeerBuild>, "collections" | "collectionsHash"> {
@@ -30,13 +30,13 @@ export function tellCollections(
   return { collectionsHash, ...(isNeeded && { collections: collections.map(fnv1a) }) };
 }
 
-/** Returns whether the peer has other collections, and will list them once it has heard this node's current hash. */
+/** Returns whether the peer has other collections, and will list them once it has received this node's current hash. */
 export function awaitsCollections(node: MachineNode, peer: PeerBuild): boolean {
   const own = hashOf(node.state.program.collections);
   return (peer?.collectionsHash ?? own) !== own && peer?.collections === undefined;
 }
 
-/** Returns `undefined` if the peer has not told yet. */
+/** Returns `undefined` if the peer has not listed its collections yet. */
 function declares(peer: PeerBuild, name: string, own: readonly string[]): boolean | undefined {
   return peer?.collectionsHash === hashOf(own) ? own.includes(name) : peer?.collections?.includes(fnv1a(name));
 }

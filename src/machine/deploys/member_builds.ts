@@ -12,14 +12,14 @@ const FIRST_HEARTBEAT_INTERVALS = 3;
 export const SET_BUILD_ID = "set the machine's option buildId to text that changes with the code, such as the commit";
 
 /**
- * Compares the members' files, as their heartbeats describe them, with the machine's data.
+ * Compares the members' builds, as their heartbeats describe them, with the machine's data.
  *
  * @internal
  */
 export class MemberBuilds {
-  /** When this node began to run its file. */
+  /** When this node began to run its build. */
   #startedAtMs: number | undefined;
-  /** Whether the data has had this file's version, with no steps left, since the node has started. */
+  /** Whether the data has had this build's version, with no steps left, since the node has started. */
   #hasBeenDeployed = false;
 
   constructor(private readonly node: MachineNode) {}
@@ -31,7 +31,7 @@ export class MemberBuilds {
     this.#hasBeenDeployed ||= blocker === null && !isRestoring && this.node.hasVote && !this.hasStepsAhead;
   }
 
-  /** Returns whether a member's file can run calls on the data. */
+  /** Returns whether a member's build can run calls on the data. */
   fitsData({ build }: Pick<Hello, "build">): boolean {
     const data = this.node.state.dataVersion;
     return build?.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id);
@@ -52,7 +52,7 @@ export class MemberBuilds {
       peers.some((peer) => heartbeats.last(peer) === null);
   }
 
-  /** The latest version in this node's file that converts items or calls, or 0. */
+  /** The latest version in this node's build that converts items or calls, or 0. */
   get lastConversion(): number {
     const { model, calls } = this.node.state.program;
     return Math.max(model.steps.at(-1)?.version ?? 0, calls.lastChange);
@@ -70,7 +70,7 @@ export class MemberBuilds {
     return this.hasStepsAhead && !(version === model.version && layout.deploy?.buildId === NO_BUILD_ID);
   }
 
-  /** Whether this node's file has conversions, of items or calls, that have yet to take effect on the data. */
+  /** Whether this node's build has conversions, of items or calls, that have yet to take effect on the data. */
   get hasStepsAhead(): boolean {
     const { layout, version, isEmpty } = this.node.state.dataVersion;
     return !isEmpty &&
@@ -78,7 +78,7 @@ export class MemberBuilds {
   }
 }
 
-// Decides which of the members' files may migrate the data (C17 in safety.md).
+// Decides which of the members' builds may migrate the data (C17 in safety.md).
 
 /** The members that have one version, with their build IDs. */
 export class BuildsOfVersion {
@@ -102,8 +102,8 @@ export class BuildsOfVersion {
   }
 
   /**
-   * Whether each host seems to build its own file: all members have the version, none declares an ID, and no ID has a
-   * majority. Any build may then migrate, because the migration could otherwise never run.
+   * Whether each host seems to have a build of its own: all members have the version, none declares an ID, and no ID
+   * has a majority. Any build may then migrate, because the migration could otherwise never run.
    */
   get arePerHost(): boolean {
     return this.ids.size === this.node.state.members.names.length && !this.ids.values().some(isDeclared) &&

@@ -58,7 +58,7 @@ export class MigrationFailures {
       ) {
         const { code, text } = result;
         const known = this.recent;
-        // Log only new failures. For lack of room, compare the codes, because the sizes in the text vary.
+        // Log only new failures. For lack of space, compare the codes, because the sizes in the text vary.
         if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {
           const redactedText = `version ${model.version} has halted`;
           out.put({ kind: "trouble", text: `${redactedText}: ${text}`, redactedText });

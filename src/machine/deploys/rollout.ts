@@ -12,7 +12,7 @@ import { callOf } from "../run/call.ts";
 import { builtInOf } from "../run/built_ins.ts";
 import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
 import { BuildTrial } from "./build_trial.ts";
-import { tellCollections } from "./lost_collections.ts";
+import { collectionFields } from "./lost_collections.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
 const MIGRATING: Blocker = {
@@ -72,13 +72,13 @@ export class Rollout {
     return this.node.state.program.model;
   }
 
-  /** Why this node's file cannot run the machine's calls now; `null` if it can. */
+  /** Why this node's build cannot run the machine's calls now; `null` if it can. */
   get blocker(): Blocker | null {
     if (this.isSettled) return null;
     return this.safeguard ?? this.node.state.dataVersion.blocker;
   }
 
-  /** Why this node holds back a file that could use the data, now or after a switch; `null` if it does not. */
+  /** Why this node holds back a build that could use the data, now or after a switch; `null` if it does not. */
   get safeguard(): Blocker | null {
     if (this.isSettled) return null;
     const { state } = this.node;
@@ -96,16 +96,16 @@ export class Rollout {
       (indexState === "failed" && (this.builds.hasServingPeer || this.builds.isUninformed));
   }
 
-  tell(known: Hello | null = null): Pick<Hello, "build"> {
+  heartbeatFields(known: Hello | null = null): Pick<Hello, "build"> {
     const { buildId: id } = this.node.state.program;
     return {
       build: {
         version: this.#model.version,
         ...(id && { id }),
         lastConversion: this.builds.lastConversion,
-        ...tellCollections(this.node, known),
+        ...collectionFields(this.node, known),
         ...(this.#checks.hash !== undefined && { schemas: this.#checks.hash }),
-        ...this.trial.tell(),
+        ...this.trial.heartbeatFields(),
         ...this.#status,
       },
     };
@@ -118,7 +118,7 @@ export class Rollout {
   }
 
   /** Call this after each heartbeat. Returns whether it may be the last one that a step of a deploy was waiting for. */
-  heard(): boolean {
+  heartbeatReceived(): boolean {
     this.#checks.review(this.isSettled);
     return !this.isSettled && (this.work === "switch" || this.trial.isPending || handOverCall(this.node) !== null);
   }

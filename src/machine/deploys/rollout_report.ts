@@ -1,4 +1,4 @@
-// Reports how a node's file relates to the data of its state machine, and how far a migration has come. Only the texts
+// Reports how a node's build relates to the data of its state machine, and how far a migration has come. Only the texts
 // of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces those.
 import { type Diagnostic, diagnostic, type FindingCode, type FindingReport } from "../../protocol/diagnostic.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
@@ -71,7 +71,7 @@ function mayHaveMajority(node: MachineNode, rollout: Rollout, awaited: readonly 
 }
 
 /**
- * Returns whether a majority has files that are older than the data, given that this node's is. Silent peers do not
+ * Returns whether a majority has builds that are older than the data, given that this node's is. Silent peers do not
  * count, so that a single outdated node stays ready while a peer is down.
  */
 function hasOlderMajority({ name: self, state, membership: { heartbeats } }: MachineNode): boolean {
@@ -82,7 +82,7 @@ function hasOlderMajority({ name: self, state, membership: { heartbeats } }: Mac
   });
 }
 
-/** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
+/** Returns what keeps a deploy from going on. `awaited` are the peers whose builds are not known yet. */
 export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: readonly string[]): Diagnostic[] {
   const { name, state } = node;
   const { failures: { recent: failure }, work } = rollout;
@@ -109,9 +109,9 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
 
 function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
   const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
-  const moreRoom = code === "shortage" ? "give the nodes what they lack" : "raise the quota or the limit that is named";
+  const remedy = code === "shortage" ? "give the nodes what they lack" : "raise the quota or the limit that is named";
   const [what, next] = causeOfCode(code) === "no_room"
-    ? ["waits for room", `delete keys, or ${moreRoom}`]
+    ? ["waits for room", `delete keys, or ${remedy}`]
     : ["has halted", `fix the function and restart the nodes${otherRemedy(text)}`];
   const description = `to version ${version} ${what} (${error})`;
   return work === "page"
@@ -144,8 +144,11 @@ export function sourceFindings(
   return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
 }
 
-/** Reports a file of another version or build than the data. Every rollout causes that, so it is not a diagnostic. */
-export function fileFindings(
+/**
+ * Reports a build that has another version than the data, or must leave a migration to another one. Every rollout
+ * causes that, so it is not a diagnostic.
+ */
+export function unusableBuildFindings(
   node: MachineNode,
   rollout: Rollout,
   awaited: readonly string[],

@@ -14,7 +14,7 @@ const REPORTED_MS = 2 * 3_600_000;
  * @internal
  */
 export class UnboundCalls {
-  /** When each name was last called. Only the names in the file's `calls` get here. */
+  /** When each name was last called. Only the names in the build's `calls` get here. */
   readonly #seenAtMs = new Map<string, number>();
 
   constructor(private readonly node: MachineNode) {}

@@ -241,7 +241,7 @@ function bytesOf(text: IndexEntry): number {
 }
 
 /**
- * Tracks the keys of a unique index that several items have. `set` refuses such an item, but a node with another file,
+ * Tracks the keys of a unique index that several items have. `set` refuses such an item, but a node with another build,
  * a migration, a repair or a restore can store one.
  */
 export class Duplicates {

@@ -13,8 +13,8 @@ import { DerivedIndex, MAX_MISFITS } from "./derived_index.ts";
 const MAX_BACKLOG = 100_000;
 
 /**
- * The indexes that a node computes from its own file. They are neither saved nor replicated. This class finds the items
- * whose entries may have changed, through a write, a page of a migration, a transfer or a restore.
+ * The indexes that a node computes from its own build. They are neither saved nor replicated. This class finds the
+ * items whose entries may have changed, through a write, a page of a migration, a transfer or a restore.
  *
  * @internal
  */
@@ -32,7 +32,7 @@ export class DerivedIndexes implements IndexSource {
     private readonly dataVersion: () => DataVersion,
   ) {}
 
-  /** The indexes, without the checks. The list is empty while this node's file cannot use the data. */
+  /** The indexes, without the checks. The list is empty while this node's build cannot use the data. */
   get all(): readonly DerivedIndex[] {
     return this.tasks.length === 0 ? this.tasks : this.#all;
   }
@@ -114,7 +114,7 @@ export class DerivedIndexes implements IndexSource {
     else if (!isProgress) this.#tasks = this.#create(contents);
     else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
     this.#all = this.#tasks.filter(({ isCheck }) => !isCheck);
-    // An `eachTimer` closes the machine, but changes no item, so it is no reason to delay a comparison with the file.
+    // An `eachTimer` closes the machine, but changes no item, so it is no reason to delay a comparison with the build.
     const ofItems = steps?.filter(({ kind }) => kind !== "eachTimer");
     for (const index of this.#tasks) {
       const collection = index.definition.name.split(".")[0]!;
@@ -130,7 +130,7 @@ export class DerivedIndexes implements IndexSource {
     return [...indexes, ...checks].map((definition) => new DerivedIndex(definition, rows, checks.includes(definition)));
   }
 
-  /** Returns `null` if no steps lead from the data to the file. */
+  /** Returns `null` if no steps lead from the data to the build. */
   #stepsAhead({ version, layout, isEmpty, isRestoring }: DataVersion): readonly PendingStep[] | null {
     if (isEmpty) return [];
     const { model } = this.program;
@@ -167,7 +167,7 @@ function continues({ id, after = "", last }: PendingStep, old: PendingStep): boo
   return id === old.id && last === (old.last ?? last) && !isBefore(after, old.after ?? "");
 }
 
-// Sums up the stored items that a node's file would not have written.
+// Sums up the stored items that a node's build would not have written.
 
 /** The items that do not fit one collection's schemas, or one unique index. */
 export interface Misfits {

@@ -152,8 +152,8 @@ export class Indexer {
   #halt(index: DerivedIndex, failure: IndexFailure): void {
     const nowMs = this.node.env.now();
     const pauseMs = index.halt === null ? RETRY.firstMs : Math.min(2 * this.#retries.get(index)!.pauseMs, RETRY.maxMs);
-    // If a change has not fixed the item, wait before the next try. A peer with another file may keep writing the item,
-    // and each try blocks this node.
+    // If a change has not fixed the item, wait before the next try. A peer with another build may keep writing the
+    // item, and each try blocks this node.
     const repairedAtMs = index.halt?.key === failure.key && index.mayBeRepaired ? nowMs + RETRY.firstMs : nowMs;
     this.#retries.set(index, { atMs: this.#timeAfter(pauseMs), repairedAtMs, pauseMs });
     index.stop(failure);

@@ -46,7 +46,7 @@ export interface BuiltIn {
    */
   readonly inFullStore?: true;
   /**
-   * By default, a command is `unavailable`, so that its client waits, while this node's file cannot run the machine's
+   * By default, a command is `unavailable`, so that its client waits, while this node's build cannot run the machine's
    * calls, as during some migrations. With `runs`, it never waits. With `if halted`, it is refused during any migration
    * that has not failed. This applies only to commands.
    */
@@ -57,7 +57,7 @@ export interface BuiltIn {
    * Set if this node's build may be unable to run calls after this one, so that no update may follow it in its entry.
    */
   readonly endsEntry?: true;
-  /** Set if the call adds many timers that are due at once, so that the next entry must have room for them. */
+  /** Set if the call adds many timers that are due at once, so that the next entry must have space for them. */
   readonly addsDueTimers?: true;
   /** Set if the call runs the user's code for the `name` in its argument. It is then timed and suspended per name. */
   readonly runsPerName?: true;

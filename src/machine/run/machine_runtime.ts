@@ -140,22 +140,22 @@ export class MachineRuntime {
   }
 
   /** Returns the runtime's fields of a heartbeat to a peer. `known` is the last heartbeat from that peer. */
-  tell(known: Hello | null): Partial<Hello> {
+  heartbeatFields(known: Hello | null): Partial<Hello> {
     const { options: { runtime = DENO }, state: { program: { name, idempotencyTtlMs } } } = this.node;
     return {
       machine: name,
       idempotencyTtlMs,
       ...(runtime !== DENO && { runtime }),
       ...this.#maintenance.tell(),
-      ...this.rollout.tell(known),
-      ...this.routing.tell(known),
+      ...this.rollout.heartbeatFields(known),
+      ...this.routing.heartbeatFields(known),
     };
   }
 
   /** Call this after each heartbeat of a peer. */
-  hear(peer: string): void {
-    this.routing.heard(peer);
-    if (this.rollout.heard()) this.node.out.setTimer("machine timer", 0);
+  heartbeatReceived(peer: string): void {
+    this.routing.heartbeatReceived(peer);
+    if (this.rollout.heartbeatReceived()) this.node.out.setTimer("machine timer", 0);
     this.#indexer.schedule();
   }
 

@@ -10,7 +10,7 @@ import type { MachineNode } from "./runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "../../store/growth_by_token.ts";
 import { OVERLONG_ADVICE } from "../../store/refusals.ts";
-import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "../deploys/rollout_report.ts";
+import { machineReport, rolloutTroubles, sourceFindings, unusableBuildFindings } from "../deploys/rollout_report.ts";
 import { TIMERS } from "../program.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
 import type { TimerAudit } from "../timers/timer_audit.ts";
@@ -42,7 +42,7 @@ export class MachineReports {
     const { node, parts: { background, rollout, routing, scheduler, timeLimit, timerAudit } } = this;
     return [
       ...scheduler.usage.findings,
-      ...fileFindings(node, rollout, awaited),
+      ...unusableBuildFindings(node, rollout, awaited),
       ...sourceFindings(node, routing),
       ...buildFindings(node, rollout),
       ...editFindings(node),

@@ -164,7 +164,7 @@ export class TimeLimit {
 
   /**
    * Returns the refusal of a call that the time limit has just interrupted. Its client may be asking the peers by now,
-   * so they are told too.
+   * so they are informed too.
    */
   refuse(call: Call, timer?: string): Refusal {
     const index = this.node.state.indexes?.takeInterrupted();

@@ -20,7 +20,7 @@ import type { Backlog, Backlogs } from "../../protocol/activity.ts";
 /** How many actions are read at an end of a queue. */
 const SAMPLED_ACTIONS = 10;
 
-/** Returns the timers, and each action that is stored or that this node's file declares. */
+/** Returns the timers, and each action that is stored or that this node's build declares. */
 export function backlogsOf(keys: Keys, now: number, program: Program | null): Backlogs {
   const { later, due, oldest } = measure(keys, TIMER_PREFIX, now);
   const failed = countWithPrefix(keys, FAILED_PREFIX) + countWithPrefix(keys, KEPT_PREFIX);

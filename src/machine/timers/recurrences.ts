@@ -1,5 +1,5 @@
 // A recurring command has one ordinary timer, and a row that holds the ID of that timer. The ID includes the period, so
-// a replica schedules the next run from the store alone, whatever its own file declares.
+// a replica schedules the next run from the store alone, whatever its own build declares.
 import { endOfPrefix } from "../../common/key_order.ts";
 import type { Keys, Periods } from "../program.ts";
 import { paddedTime, RECURRING_PREFIX, timeOf } from "./timer_rows.ts";

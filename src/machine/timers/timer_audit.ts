@@ -20,9 +20,9 @@ const STEP_LENGTH = 2_000_000;
 const PAUSE_MS = 30_000;
 
 /**
- * Finds the scheduled timers that this node's file cannot run, so that they are reported during the deploy, and not
+ * Finds the scheduled timers that this node's build cannot run, so that they are reported during the deploy, and not
  * only once they are due. Also finds the timers without a stored version that may be older than a conversion. The scan
- * is repeated, because peers with another file keep scheduling timers.
+ * is repeated, because peers with another build keep scheduling timers.
  *
  * @internal
  */
@@ -87,7 +87,7 @@ export class TimerAudit {
     const header = store.rows.get(MACHINE_PREFIX);
     const firstKnown = header ? firstKnownRevision(header, data.layout.deploy) : 0;
     let length = 0;
-    // A file that is older than the data will never run a timer again, so its timers need no check.
+    // A build that is older than the data will never run a timer again, so its timers need no check.
     for (const row of data.blocker?.kind === "older" ? [] : store.rows.from(this.#cursor)) {
       const [key, value] = row;
       if (!key.startsWith(ALL_TIMERS)) break;
@@ -104,8 +104,8 @@ export class TimerAudit {
       const canRun = isAction ? call && actions.canRun(call, deploy, steps) : calls.canRunTimer(value, deploy, steps);
       if (canRun !== false || isRecurrenceKey(key)) continue;
       const name = call?.[0] ?? commandOf(value);
-      // While the members' files differ, a name that first appears in a later pass is not reported. It may be a new
-      // command in a peer's file, which is about to replace this node's.
+      // While the members' builds differ, a name that first appears in a later pass is not reported. It may be a new
+      // command in a peer's build, which is about to replace this node's.
       const isStranded = !isMixed || this.#isFirstPass || this.#foundLast.has(name) || data.blocker?.kind === "newer";
       if (isStranded) this.#found.add(name);
       if (isStranded && isAction) this.#actions.add(name);

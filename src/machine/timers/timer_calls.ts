@@ -136,7 +136,7 @@ function deleteFailure(keys: Keys, { id }: Timer): void {
   keys.set(keys.peek(KEPT_PREFIX + id) === null ? FAILED_PREFIX + id : KEPT_PREFIX + id, null);
 }
 
-/** Returns a timer's call under another name. That name refers to the current file, so the call gets its version. */
+/** Returns a timer's call under another name. That name refers to the current build, so the call gets its version. */
 function redirected({ call: [, ...rest] }: Timer, name: string, { model }: Program): string {
   const hasArgument = rest.length > 0 && !Object(rest[1]).omitted;
   return withVersion(JSON.stringify(hasArgument ? [name, rest[0]] : [name]), hasArgument, model.version);

@@ -49,7 +49,7 @@ export class TimerQueue {
   }
 
   /**
-   * Yields the timers to run now. A timer that finds no room in the store ends its entry. So that deferred timers do
+   * Yields the timers to run now. A timer that finds no space in the store ends its entry. So that deferred timers do
    * not starve the others, they go last if the previous timer was deferred.
    */
   *due(now: number): Generator<DueTimer, void> {

@@ -11,7 +11,7 @@ import { revisionOf, type Row } from "../../store/steps.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { withCall, withVersion } from "./timer_rows.ts";
 
-/** Returns the record with which a file takes over the timers of a version. */
+/** Returns the record with which a build takes over the timers of a version. */
 export function withTimerVersions(calls: CallConversions, from: number, deploy: DeployRecord = {}): DeployRecord {
   const { timerVersion = from, changedCalls = [] } = deploy;
   // This includes a list that was corrected after its version had taken effect.
@@ -47,7 +47,7 @@ export function convertedBy({ run }: DeclaredStep, argument: unknown): unknown {
   throw new Error("the conversion has returned nothing: return the new argument");
 }
 
-/** The call of a timer or action, on its way to the file's version. */
+/** The call of a timer or action, on its way to the build's version. */
 export class TimerCall {
   #name: string;
   #version: number;
@@ -78,7 +78,7 @@ export class TimerCall {
     return isLost || path.version < version ? null : path;
   }
 
-  /** Returns `null` if it must wait for another file. The call catches up on any `steps` that it has missed. */
+  /** Returns `null` if it must wait for another build. The call catches up on any `steps` that it has missed. */
   in(version: number, steps: readonly DeclaredStep[] = []): Call | null {
     const from = this.#version;
     for (const step of this.#mayHaveMissedSteps ? steps : []) {

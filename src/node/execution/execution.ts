@@ -1,3 +1,4 @@
+import { MACHINE_TIMERS } from "../../machine/run/runtime_node.ts";
 import { createRuntime, type MachineRuntime } from "../../machine/run/machine_runtime.ts";
 import type { Timers } from "../context.ts";
 import type { ClientAddress } from "../ports.ts";

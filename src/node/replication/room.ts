@@ -3,7 +3,7 @@ import type { Selection } from "../../machine/run/commands/execution.ts";
 import type { Item } from "../../machine/run/commands/entry_run.ts";
 import { isInvocation, stepsOf, type Update } from "../../store/operations.ts";
 import type { Refusal } from "../../store/refusals.ts";
-import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../store/limits.ts";
+import { COMMAND_RESERVE_BYTES, MAX_MACHINE_RESULT_BYTES } from "../../store/limits.ts";
 import { updateBytes } from "../../store/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../membership/heartbeats.ts";
@@ -148,7 +148,7 @@ export class Room {
     const lacks = hasMachine ? this.lacksFor(1) : [];
     if (lacks.length === 0) return { items, maxBytes, spaceLimit: null, refusalToSave };
     this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
-    this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
+    this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_MACHINE_RESULT_BYTES);
     const spaceLimit = { refusal: refusalFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
     return { items, maxBytes, spaceLimit, refusalToSave };
   }

@@ -103,7 +103,7 @@ const hello = openRecord<Hello>({ memory: name, asks: flag }, {
     isChecking: flag,
     isOnTrial: flag,
   }),
-  file: openRecord({ shape: whole(), source: whole() }, {
+  code: openRecord({ shape: whole(), source: whole() }, {
     indexSource: whole(),
     calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
   }),

@@ -120,7 +120,7 @@ Deno.test("while a migration closes the machine, running actions go on, and thei
   assertEquals(post.log(), ["first", "sent"]);
 });
 
-Deno.test("a worker that is older than the file's migrations gets no actions", () => {
+Deno.test("a worker that is older than the build's migrations gets no actions", () => {
   const post = standalone();
   post.order();
   post.deploy(second());

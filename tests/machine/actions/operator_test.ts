@@ -160,7 +160,7 @@ function afterDeploy(amounts: unknown[], converted: string, names: string[], isS
   return post;
 }
 
-Deno.test("a renamed action is converted once, whether the file lists that under its old name or its new one", () => {
+Deno.test("a renamed action is converted once, whether the build lists that under its old name or its new one", () => {
   const declared = { pay: ["pay", "payOut"], payOut: ["payOut"] };
   const files = Object.entries(declared).flatMap(([converted, names]) =>
     [false, true].map((isStep) => afterDeploy([25], converted, names, isStep))

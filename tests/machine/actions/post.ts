@@ -112,7 +112,7 @@ export class StandalonePost extends PostCalls {
     setTime(this.machine, this.now += ms);
   }
 
-  /** Moves the data to another file, and migrates it. */
+  /** Moves the data to another build, and migrates it. */
   deploy(Machine: AnyMachineClass): void {
     const saved = this.machine.save();
     this.machine = new Machine();

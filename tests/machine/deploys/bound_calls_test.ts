@@ -74,7 +74,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.do('["pay",7]@2'), 7);
   });
 
-  Deno.test(`the callers of a version before the oldest in the file are outdated, ${mode}`, () => {
+  Deno.test(`the callers of a version before the oldest in the build are outdated, ${mode}`, () => {
     const Shortened = machine({ ...WALLET_3, versions: { 3: WALLET_3.versions![3]! } });
     const cluster = new DeployCluster(Shortened, { nodeClass });
     assertStringIncludes(cluster.write({ value: '["visit"]@1' }).text!, "version 2 has no conversion");

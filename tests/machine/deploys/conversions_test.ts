@@ -1,7 +1,7 @@
 // What the functions in `calls` get, and what they may return.
 import type { CallChanges } from "../../../src/machine/migrations/call_changes.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
-import { MAX_KEYED_RESULT_BYTES } from "../../../src/store/limits.ts";
+import { MAX_MACHINE_RESULT_BYTES } from "../../../src/store/limits.ts";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { DeployCluster } from "./deploy_cluster.ts";
 
@@ -82,7 +82,7 @@ const MISTAKES = {
   "throws": [() => JSON.parse("{"), "SyntaxError"],
   "returns nothing": [() => {}, "has returned nothing"],
   "returns a promise": [() => Promise.resolve(1), "the conversion of an"],
-  "makes the result too long": [() => "x".repeat(MAX_KEYED_RESULT_BYTES - 1), "is the limit"],
+  "makes the result too long": [() => "x".repeat(MAX_MACHINE_RESULT_BYTES - 1), "is the limit"],
 } as const;
 
 for (const [mistake, [convert, error]] of Object.entries(MISTAKES)) {

@@ -1,4 +1,4 @@
-// The mistakes in `calls`, `buildId` and `uses` that keep a file from loading.
+// The mistakes in `calls`, `buildId` and `uses` that keep a build from loading.
 import { collection, eachTimer, machine, walk } from "../../../src/machine/machine.ts";
 import { assertThrows } from "../../assert.ts";
 
@@ -36,7 +36,7 @@ Deno.test("an entry of calls has only a name and two functions", () => {
   }
 });
 
-Deno.test("an entry of calls must lead to a call of the file", () => {
+Deno.test("an entry of calls must lead to a call of the build", () => {
   const lists: object[] = [{ ad: {} }, { put: { as: "ad" } }, { "queries.add": {} }, { valueOf: {} }];
   for (const list of lists) assertRefused(history({ 2: list }), "leads to no command or query");
   assertRefused(history({ 2: { put: { as: "add" } }, 3: { put: {} } }), '"put" in the calls of version 3 leads');

@@ -16,7 +16,7 @@ export class DeployCluster extends MachineCluster {
     return this.nodes[0]!.state.dataVersion!;
   }
 
-  /** Restarts these nodes with a file, one at a time. */
+  /** Restarts these nodes with a build, one at a time. */
   deploy(Machine: MachineCluster["Machine"], names: Iterable<string> = NAMES): void {
     this.Machine = Machine;
     for (const name of names) this.restart([name]);

@@ -1,4 +1,4 @@
-// Files whose migrations differ from those that have run.
+// Builds whose migrations differ from those that have run.
 import { each, machine, type MigrationStep, walk } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { MODES } from "../machine_cluster.ts";
@@ -56,7 +56,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a new cluster records the migrations of its first file", async () => {
+Deno.test("a new cluster records the migrations of its first build", async () => {
   const cluster = new DeployCluster(Original);
   cluster.deploy(fileWith({ 2: [visits] }), "A");
   await assertSeen(cluster, EDITED);

@@ -127,7 +127,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
-  Deno.test(`a file with narrower uses does not open a half-filled collection, ${mode}`, () => {
+  Deno.test(`a build with narrower uses does not open a half-filled collection, ${mode}`, () => {
     const cluster = halted(splitting(fail, WIDE));
     cluster.deploy(Halting);
     assertEquals(cluster.do('["add","logins"]'), "unavailable");

@@ -1,4 +1,4 @@
-// Recurring commands across versions. Their timers have no argument, and the file that declares them schedules them.
+// Recurring commands across versions. Their timers have no argument, and the build that declares them schedules them.
 import { collection, eachTimer, machine, type MachineVersion } from "../../../src/machine/machine.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";

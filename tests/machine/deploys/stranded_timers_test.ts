@@ -1,4 +1,4 @@
-// Waiting timers that a new file cannot run.
+// Waiting timers that a new build cannot run.
 import { eachTimer, machine, type MachineVersion } from "../../../src/machine/machine.ts";
 import { assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";

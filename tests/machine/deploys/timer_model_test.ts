@@ -23,7 +23,7 @@ type Marks = readonly number[] | undefined;
 const WAYS = ["empty list", "calls", "eachTimer", "both", "eachTimer and {}"] as const;
 const MAX_DELAY_MS = 14_000;
 
-/** The files of a machine, one version after the other. */
+/** The builds of a machine, one version after the other. */
 class Releases {
   version = 1;
   #name = "ring";
@@ -58,7 +58,7 @@ class Releases {
     this.walks++;
   }
 
-  get file() {
+  get build() {
     const name = this.#name;
     const marks = this.#marks;
     const options = machineOptions({
@@ -81,7 +81,7 @@ class Releases {
 function play(seed: number, seen: Set<string>): void {
   const random = new Random(seed);
   const releases = new Releases();
-  const cluster = new DeployCluster(releases.file, { nodeClass: random.pick(Object.values(MODES)), seed });
+  const cluster = new DeployCluster(releases.build, { nodeClass: random.pick(Object.values(MODES)), seed });
   const run = (...call: unknown[]) => {
     const { outcome, text } = cluster.command(...call);
     assertEquals(outcome, "chosen", `seed ${seed}: ${text} ${cluster.logged("has halted")}`);
@@ -96,9 +96,9 @@ function play(seed: number, seen: Set<string>): void {
     for (let count = 0; count < 3; count++, scheduled++) run("later", random.below(MAX_DELAY_MS));
     if (random.chance(0.3)) retry();
     if (turn === 0 || random.chance(0.4)) backup = { rows: cluster.backUp(), scheduled };
-    // One deploy spans many versions, whose steps must not take the file's version for their own.
+    // One deploy spans many versions, whose steps must not take the build's version for their own.
     for (let count = turn === 1 ? 6 : 1 + random.below(2); count > 0; count--) releases.add(random, seen);
-    cluster.Machine = releases.file;
+    cluster.Machine = releases.build;
     cluster.restart(NAMES);
     assertRuns();
     if (backup === undefined || turn !== 2) continue;
@@ -119,7 +119,7 @@ sampledTest("each timer runs once, and each later version converts it once, by c
   for (const what of [...WAYS, "retried", "restored", "scheduled by a walk"]) assert(seen.has(what), what);
 });
 
-Deno.test("a timer that a step converts or schedules has the step's version, also if the file has a later one", () => {
+Deno.test("a timer that a step converts or schedules has the step's version, also if the build has a later one", () => {
   const cluster = new DeployCluster(Wallet1);
   cluster.command(["visit"], ["later", [12_000, "pay", 1]]);
   const steps = [

@@ -101,7 +101,7 @@ class Shop extends DeployCluster {
   }
 }
 
-Deno.test("a node whose peers have another protocol reports a file that may not fit the data", () => {
+Deno.test("a node whose peers have another protocol reports a build that may not fit the data", () => {
   const cases = [
     [release("renamed", { name: "sales" }), "does not declare orders"],
     [release("stricter", { checks: WITH_TAX }), "orders rejects 6 items"],
@@ -154,7 +154,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a new node runs no call while it checks the items, even before it has heard a peer", () => {
+Deno.test("a new node runs no call while it checks the items, even before the first heartbeat of a peer", () => {
   const cluster = Shop.with(release("first"));
   cluster.Machine = release("hurried", { checks: WITH_TAX });
   cluster.reboot(["A"]);
@@ -240,7 +240,7 @@ Deno.test("nodes with one build find the misfit of a restore, and see that a com
   await assertSeen(cluster, ALL_WELL);
 });
 
-Deno.test("a node checks its items again if a peer with the same build finds a misfit that it has skipped", async () => {
+Deno.test("a node checks its items again if a peer with the same build finds more misfits", async () => {
   const First = release("first");
   const cluster = Shop.with(First);
   cluster.hasOneId = true;
@@ -266,7 +266,7 @@ Deno.test("a new collection deploys and rolls back, and its items are then repor
   await cluster.roll(release("later", { more: { tags: collection() } }));
 });
 
-Deno.test("nodes that all get a file that does not fit serve, and report it", async () => {
+Deno.test("nodes that all get a build that does not fit serve, and report it", async () => {
   const cluster = Shop.with(release("first"));
   cluster.Machine = release("hurried", { checks: WITH_TAX });
   cluster.restart(NAMES);
@@ -359,7 +359,7 @@ Deno.test("a check names its items to the crash guard only after a crash, and ha
   await assertSeen(cluster, STOPPED, "_machine/orders/#a2: the function has ended the process");
 });
 
-Deno.test("a file that has skipped a version is told so", async () => {
+Deno.test("a build that has skipped a version reports the missing migration", async () => {
   const cluster = Shop.with(release("first"));
   cluster.deploy(release("third", { versions: { 3: { calls: {} } } }), "A");
   await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");

@@ -1,4 +1,4 @@
-// Files of one machine that differ in an index, and the calls of a client that repeats nothing that was refused.
+// Builds of one machine that differ in an index, and the calls of a client that repeats nothing that was refused.
 import { collection, machine, type MigrationStep } from "../../../src/machine/machine.ts";
 import type { ClientResponse } from "../../../src/protocol/requests.ts";
 import { assert } from "../../assert.ts";

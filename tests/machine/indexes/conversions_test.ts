@@ -31,7 +31,7 @@ Deno.test("an index follows a restore that changes only the marker of an item", 
   assertConverted(replica, 5);
 });
 
-Deno.test("an index follows pages of another file that write no item, and a restore that takes them back", () => {
+Deno.test("an index follows pages of another build that write no item, and a restore that takes them back", () => {
   const replica = afterFirstPage();
   const [, layout] = replica.store.rows.get(LAYOUT_KEY)!;
   for (const [endsAtOnce, converted] of [[true, 4], [false, 1]] as const) {

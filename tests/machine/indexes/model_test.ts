@@ -23,7 +23,7 @@ type Step = { kind: "each" | "walk"; adds: number };
 const inIndex = ({ low, high }: Selection) => ({ from: [PARTS[low]!], before: [PARTS[high]!] }) as const;
 const inCollection = ({ low, high }: Selection) => ({ from: 2 * low, before: 2 * high });
 
-/** Unless it `converts`, the file's `each` leaves all items as they are, so its pages do not write them. */
+/** Unless it `converts`, the build's `each` leaves all items as they are, so its pages do not write them. */
 function machineWith(versions: readonly Step[][], converts = true) {
   const declare = ({ kind, adds }: Step): MigrationStep =>
     kind === "each"

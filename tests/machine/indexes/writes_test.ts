@@ -46,7 +46,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a live count is told of an item that has left and returned between two slices", () => {
+Deno.test("a live count notices an item that has left and returned between two slices", () => {
   const replica = new MachineReplica(new Board()).migrate();
   replica.do("fill", 3);
   replica.indexes.finish();
