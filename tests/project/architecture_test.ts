@@ -1,5 +1,6 @@
-// Checks architecture.md and the reading list against the source.
+// Checks architecture.md, design.md and the reading list against the source.
 import { readdirSync } from "node:fs";
+import type { Client } from "../../src/client/client.ts";
 import { loadComposition } from "../../src/server/user_code/node_file.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -10,10 +11,10 @@ import { GROUPS } from "./layers.ts";
 
 const page = () => read("src/docs/internals/architecture.md");
 
-systemTest("a proposal calls the methods that architecture.md lists, in that order", async () => {
-  const section = sectionOf(page(), "One proposal, from the socket to the disk and back");
-  const listed = [...section.matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/g)];
-  assert(listed.length > 15, `${listed.length} methods`);
+/** Asserts that `act` calls the methods that a section lists, in that order. */
+async function assertPath(title: string, master: boolean, act: (client: Client) => Promise<void>): Promise<void> {
+  const listed = [...sectionOf(page(), title).matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/g)];
+  assert(listed.length > 5, `${listed.length} methods`);
   const calls: string[] = [];
   using undo = new DisposableStack();
   for (const [, className, method, file] of listed) {
@@ -27,20 +28,37 @@ systemTest("a proposal calls the methods that architecture.md lists, in that ord
     };
   }
   await using servers = new Servers();
-  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master: true })));
-  await servers.until("there is a master", () => [...servers.running.values()].some(({ node }) => node.isMaster));
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { master })));
+  const hasMaster = () => [...servers.running.values()].some(({ node }) => node.isMaster);
+  if (master) await servers.until("there is a master", hasMaster);
   const client = await servers.client();
+  await client.propose("first");
   calls.splice(0, calls.length, "Messenger.run");
-  assertEquals((await client.propose("x")).outcome, "chosen");
+  await act(client);
   let at = -1;
   for (const [, className, method] of listed) {
     at = calls.indexOf(`${className}.${method}`, at + 1);
     assert(at >= 0, `${className}.${method} is not called there: ${calls.join(", ")}`);
   }
+}
+
+systemTest("a write calls the methods that architecture.md lists, in that order", async () => {
+  await assertPath("One write", true, async (client) => assertEquals((await client.propose("x")).outcome, "chosen"));
 });
 
-systemTest("architecture.md lists the classes that serve runs, with and without --master, in order", async () => {
-  const tables = sectionOf(page(), "Parts and strategies").split(/^\| Class .*$/m).slice(1);
+systemTest("a read calls the methods that architecture.md lists, in that order", async () => {
+  await assertPath("One read", false, async (client) => assertEquals(Object(await client.get()).value, "first"));
+});
+
+systemTest("architecture.md has under 1,500 words", () => {
+  const words = page().text.replace(/\]\(.*?\)/g, "").split(/\s+/).filter((word) => /\w/.test(word));
+  assert(words.length < 1500, `${words.length} words`);
+});
+
+systemTest("design.md lists the classes that serve runs, with and without --master, in order", async () => {
+  const tables = sectionOf(read("src/docs/internals/design.md"), "The stack of classes").split(/^\| Class .*$/m).slice(
+    1,
+  );
   const [common, following, master] = tables.map((table) =>
     [...table.matchAll(/^\| \[`(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/gm)].map(([, name, file]) => {
       assert(new RegExp(`class ${name}\\b`).test(read(`src/${file}`).text), `${file} does not declare ${name}`);
