@@ -1,7 +1,7 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
 import { type MemberChange, UNFILLED_SEAT } from "../../store/members.ts";
 import type { Poll } from "../membership/polls.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import type { AdvanceRequest, ClientResult, CreateRequest, RemoveRequest } from "../../protocol/requests.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { redirection, respond } from "./replies.ts";
@@ -13,7 +13,7 @@ const MIN_POLL_MS = 1000;
 const POLL_RESENDS = 4;
 
 interface Task {
-  readonly asker: Asker;
+  readonly requester: Requester;
   readonly request: RemoveRequest | AdvanceRequest;
   readonly deadlineMs: number;
   readonly refuseAtMs: number;
@@ -31,18 +31,18 @@ export class Administration {
 
   constructor(readonly node: ServingNode) {}
 
-  receive(asker: Asker, request: RemoveRequest | AdvanceRequest): void {
+  receive(requester: Requester, request: RemoveRequest | AdvanceRequest): void {
     const { node, node: { env, membership: { heartbeats: { roundTrips } } } } = this;
-    const known = this.#tasks.get(asker.requestId);
+    const known = this.#tasks.get(requester.requestId);
     if (known !== undefined && env.now() < known.deadlineMs) {
-      return known.answer === null ? undefined : respond(node, asker, known.answer);
+      return known.answer === null ? undefined : respond(node, requester, known.answer);
     }
     const evicted = known ?? (this.#tasks.size >= MAX_REQUESTS ? this.#tasks.values().next().value : undefined);
     if (evicted !== undefined) this.#forget(evicted);
     const pollMs = Math.min(Math.max(MIN_POLL_MS, POLL_RESENDS * roundTrips.resendMs), request.timeoutMs / 2);
     const times = { deadlineMs: env.now() + request.timeoutMs, refuseAtMs: env.now() + pollMs };
-    const task: Task = { asker, request, ...times, poll: null, isProposed: false, answer: null };
-    this.#tasks.set(asker.requestId, task);
+    const task: Task = { requester, request, ...times, poll: null, isProposed: false, answer: null };
+    this.#tasks.set(requester.requestId, task);
     invariant(this.#tasks.size <= MAX_REQUESTS, "the operator's requests are bounded");
     this.#isIdle = false;
     this.review();
@@ -56,7 +56,7 @@ export class Administration {
       if (task.answer === null) {
         task.answer = request.operation === "remove" ? this.#remove(task, request) : this.#advance(task, request);
         invariant(!task.isProposed || task.answer?.result !== "refused", "a proposed removal is never refused");
-        if (task.answer !== null) respond(this.node, task.asker, task.answer);
+        if (task.answer !== null) respond(this.node, task.requester, task.answer);
       }
       if (task.answer !== null) this.#endPoll(task);
       if (task.answer?.result === "redirected" || this.node.env.now() >= task.deadlineMs) this.#forget(task);
@@ -70,7 +70,7 @@ export class Administration {
       if (task.answer !== null) continue;
       task.answer = answer;
       this.#endPoll(task);
-      respond(this.node, task.asker, answer);
+      respond(this.node, task.requester, answer);
     }
   }
 
@@ -148,7 +148,7 @@ export class Administration {
 
   #forget(task: Task): void {
     this.#endPoll(task);
-    this.#tasks.delete(task.asker.requestId);
+    this.#tasks.delete(task.requester.requestId);
   }
 }
 

@@ -64,39 +64,39 @@ export class Execution {
   /** Dispatches a request. The response may be sent in a later step. */
   receive(address: ClientAddress, request: ClientRequest): void {
     const { node } = this;
-    const asker = { address, requestId: request.requestId };
-    if (rejectIfUnavailable(node, asker, request)) return;
+    const requester = { address, requestId: request.requestId };
+    if (rejectIfUnavailable(node, requester, request)) return;
     switch (request.operation) {
       case "open":
-        return this.writes.open(asker, !this.health.isInTouch, request.renews);
+        return this.writes.open(requester, !this.health.isInTouch, request.renews);
       case "propose":
-        return this.writes.propose(asker, request);
+        return this.writes.propose(requester, request);
       case "get":
       case "list":
       case "leases":
-        return serveRead(this, asker, request);
+        return serveRead(this, requester, request);
       case "watch":
-        return this.watchers.add(asker, request);
+        return this.watchers.add(requester, request);
       case "changes":
-        return this.watchers.addForChanges(asker, request);
+        return this.watchers.addForChanges(requester, request);
       case "status":
         // Only the host can test connections. It fills in this report.
-        if (request.tcp) return respond(node, asker, { ...this.health.status(null), tcp: { links: [] } });
-        return this.health.ask(asker, request.reach);
+        if (request.tcp) return respond(node, requester, { ...this.health.status(null), tcp: { links: [] } });
+        return this.health.ask(requester, request.reach);
       case "explain": {
         const decision = node.replication.decisions.recall(request.instanceNumber);
         const members = node.replication.decisions.membersOf(request.instanceNumber);
-        return respond(node, asker, {
+        return respond(node, requester, {
           ...{ result: "explained", nodeInstanceNumber: node.instanceNumber, decision },
           ...(members !== null && { members }),
         });
       }
       case "create":
-        return respond(node, asker, answerCreate(node, request));
+        return respond(node, requester, answerCreate(node, request));
       case "remove":
-        return this.writes.remove(asker, request);
+        return this.writes.remove(requester, request);
       case "advance":
-        return this.writes.advance(asker, request);
+        return this.writes.advance(requester, request);
     }
   }
 

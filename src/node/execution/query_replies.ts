@@ -7,29 +7,34 @@ import type { BatchAnswer, RefusedResult, ValueResult } from "../../protocol/res
 import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { markOf } from "../../store/refusals.ts";
 import { valueBytes } from "../../store/sizes.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import { whyUnavailable } from "./availability.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
 
 /** `run` is `null` if the node has no time for the query. */
-export function respondToQuery(node: ServingNode, asker: Asker, read: ValueResult["read"], run: QueryRun | null): void {
+export function respondToQuery(
+  node: ServingNode,
+  requester: Requester,
+  read: ValueResult["read"],
+  run: QueryRun | null,
+): void {
   if (run === null) {
     const reason = `node ${node.name} is busy with other calls of the state machine`;
-    return refuse(node, asker, "busy", `${reason}: try again later, or see paxos status`, "over_budget");
+    return refuse(node, requester, "busy", `${reason}: try again later, or see paxos status`, "over_budget");
   }
-  if (run.failure === null) return respondValue(node, asker, read, run.text, null, run.ranAt);
+  if (run.failure === null) return respondValue(node, requester, read, run.text, null, run.ranAt);
   // A peer with other code may be able to answer.
   const redirect = read === "local"
     ? null
     : redirection(node, node.execution.runtime!.routing.peerForQuery(run.call.text));
-  respond(node, asker, redirect ?? failureOf(node, run));
+  respond(node, requester, redirect ?? failureOf(node, run));
 }
 
 /** A batch is only a shortcut: the client repeats a query alone if its answer is `false`. */
 export function respondToBatch(
   node: ServingNode,
-  asker: Asker,
+  requester: Requester,
   read: ValueResult["read"],
   runs: readonly (QueryRun | null)[],
   nodeInstanceNumber: number,
@@ -41,10 +46,10 @@ export function respondToBatch(
     return answer;
   });
   // Within the process, only each single answer has a limit, which a copy is far below.
-  const fits = units <= MAX_UPDATE_BYTES / MAX_UNIT_BYTES || (asker.isInProcess && all.every(Array.isArray));
+  const fits = units <= MAX_UPDATE_BYTES / MAX_UNIT_BYTES || (requester.isInProcess && all.every(Array.isArray));
   const answers = fits ? all : withinOneMessage(all);
   const result = { result: "value", value: null, instanceNumber: null, nodeInstanceNumber, read, answers } as const;
-  respond(node, asker, result, asker.isInProcess ? 0 : units);
+  respond(node, requester, result, requester.isInProcess ? 0 : units);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Poll } from "../membership/polls.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import { InFlightMap } from "../../common/in_flight_map.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import { noteLack } from "../status/recent_refusals.ts";
@@ -7,7 +7,7 @@ import type { ServingNode } from "./serving_node.ts";
 
 /** A read that waits at the barrier. */
 export interface WaitingRead {
-  readonly asker: Asker;
+  readonly requester: Requester;
   /** After this time, the read is dropped without an answer. */
   readonly deadlineMs: number;
   /** Set for a periodic check, whose poll is no sign of load. */
@@ -53,14 +53,14 @@ export class ReadBarrier {
   wait(read: WaitingRead): void {
     const { node } = this;
     if (node.isMaster && this.isCurrent(null)) return read.proceed();
-    const { asker } = read;
-    if (this.#waiting.has(asker.requestId)) return;
+    const { requester } = read;
+    if (this.#waiting.has(requester.requestId)) return;
     if (this.#waiting.size >= MAX_READS) {
       noteLack(node, "reads");
       const reason = `node ${node.name} has too many reads waiting: try again later, or ask another node`;
-      return refuse(node, asker, "busy", reason);
+      return refuse(node, requester, "busy", reason);
     }
-    this.#waiting.set(asker.requestId, true);
+    this.#waiting.set(requester.requestId, true);
     const unsent = this.#latest?.batch === node.out.batch ? this.#polls.get(this.#latest.poll) : undefined;
     (unsent ?? this.#withoutPoll).push(read);
     if (unsent === undefined) this.review();
@@ -82,8 +82,8 @@ export class ReadBarrier {
   }
 
   #release(reads: readonly WaitingRead[]): void {
-    for (const { asker, proceed } of reads) {
-      this.#waiting.delete(asker.requestId);
+    for (const { requester, proceed } of reads) {
+      this.#waiting.delete(requester.requestId);
       proceed();
     }
   }
@@ -100,7 +100,11 @@ export class ReadBarrier {
   redirectAll(): void {
     if (this.#waiting.size === 0) return;
     const redirect = redirection(this.node, this.node.membership.quorumCheck.delegate);
-    if (redirect !== null) { for (const { asker } of this.#drop(() => true)) respond(this.node, asker, redirect); }
+    if (redirect !== null) {
+      for (const { requester } of this.#drop(() => true)) {
+        respond(this.node, requester, redirect);
+      }
+    }
   }
 
   /** On each poll timer, drops expired reads and drives resolution of the instance that blocks a read. */
@@ -118,7 +122,7 @@ export class ReadBarrier {
   /** Removes and returns the matching reads, and ends the polls that are left without any. */
   #drop(matches: (read: WaitingRead) => boolean): WaitingRead[] {
     const dropped = [...this.#polls.values(), this.#withoutPoll].flat().filter(matches);
-    for (const { asker } of dropped) this.#waiting.delete(asker.requestId);
+    for (const { requester } of dropped) this.#waiting.delete(requester.requestId);
     const remaining = (reads: WaitingRead[]) => reads.filter((read) => !matches(read));
     this.#withoutPoll = remaining(this.#withoutPoll);
     for (const [poll, reads] of this.#polls) {

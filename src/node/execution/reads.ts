@@ -14,7 +14,7 @@ import { ALL_VALUES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../../store/rows/listing.ts";
 import { attributesOf } from "../../store/rows/row.ts";
 import type { KeyLease } from "../../store/steps.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import { refuseUntilReceived } from "./availability.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { respondToBatch, respondToQuery } from "./query_replies.ts";
@@ -42,17 +42,17 @@ interface Parts {
 }
 
 /** Answers a request once this node's state is as recent as the request demands. */
-export function serveRead(parts: Parts, { address, requestId }: Asker, request: ReadRequest): void {
+export function serveRead(parts: Parts, { address, requestId }: Requester, request: ReadRequest): void {
   const { node } = parts;
-  const asker = { address, requestId, isInProcess: IN_PROCESS in request, isUnguarded: UNGUARDED in request };
+  const requester = { address, requestId, isInProcess: IN_PROCESS in request, isUnguarded: UNGUARDED in request };
   const { local = false, atLeast = Infinity }: Partial<Pick<GetRequest, "local" | "atLeast" | "timeoutMs">> = request;
-  if (local && refuseUntilReceived(node, asker)) return;
+  if (local && refuseUntilReceived(node, requester)) return;
   const read = parseRead(node, request);
-  if ("result" in read) return respond(node, asker, read);
+  if ("result" in read) return respond(node, requester, read);
   const deadlineMs = node.env.now() + request.timeoutMs;
-  if (local || node.instanceNumber > atLeast) return answer(parts, asker, read, "local", deadlineMs);
-  const proceed = () => answer(parts, asker, read, "linearizable", deadlineMs);
-  parts.reads.wait({ asker, deadlineMs, isRoutine: isLiveCheck(request), proceed });
+  if (local || node.instanceNumber > atLeast) return answer(parts, requester, read, "local", deadlineMs);
+  const proceed = () => answer(parts, requester, read, "linearizable", deadlineMs);
+  parts.reads.wait({ requester, deadlineMs, isRoutine: isLiveCheck(request), proceed });
 }
 
 /** The documented `get` selects all values or a query by its key. Nothing after this function does. */
@@ -79,7 +79,7 @@ function parseRead(
 
 function answer(
   { node, watchers }: Parts,
-  asker: Asker,
+  requester: Requester,
   read: Read,
   consistency: Consistency,
   deadlineMs: number,
@@ -89,53 +89,53 @@ function answer(
   switch (read.kind) {
     case "key": {
       const row = store.rows.get(read.key);
-      if (attributesOf(row).binary) return respond(node, asker, binaryValue(read.key));
-      return respondValue(node, asker, consistency, row?.[1] ?? null, row?.[2] ?? null);
+      if (attributesOf(row).binary) return respond(node, requester, binaryValue(read.key));
+      return respondValue(node, requester, consistency, row?.[1] ?? null, row?.[2] ?? null);
     }
     case "all values":
-      if (store.bytes > MAX_UPDATE_BYTES) return respond(node, asker, tooManyValues(store.bytes));
-      if (store.bytes > node.execution.budget.allowance) return respond(node, asker, OVER_BUDGET);
-      return respondValue(node, asker, consistency, store.readAll(), null);
+      if (store.bytes > MAX_UPDATE_BYTES) return respond(node, requester, tooManyValues(store.bytes));
+      if (store.bytes > node.execution.budget.allowance) return respond(node, requester, OVER_BUDGET);
+      return respondValue(node, requester, consistency, store.readAll(), null);
     case "list":
-      return respondPage(node, asker, read.page, (maxBytes) => {
+      return respondPage(node, requester, read.page, (maxBytes) => {
         const page = store.list(read.page, maxBytes);
         const { items: rows, revision, next } = page;
         return [page, { result: "listed", rows, revision, nodeInstanceNumber, read: consistency, more: !!next }];
       });
     case "leases":
-      return respondPage(node, asker, read.page, (maxBytes) => {
+      return respondPage(node, requester, read.page, (maxBytes) => {
         const page = take(selectLeases(node, read.page), read.page.limit ?? Infinity, maxBytes);
         if (read.page.limit === undefined) page.items.sort((a, b) => a.createRevision - b.createRevision);
         return [page, { result: "leases", leases: page.items, revision: store.leasesRevision, more: !!page.next }];
       });
     case "queries":
       // The answers of a batch are likely to be large together, so it would run in vain.
-      if (read.isBatch && !asker.isInProcess && node.execution.budget.allowance < Infinity) {
-        return respond(node, asker, OVER_BUDGET);
+      if (read.isBatch && !requester.isInProcess && node.execution.budget.allowance < Infinity) {
+        return respond(node, requester, OVER_BUDGET);
       }
-      return node.execution.runtime!.queries.ask(asker, read, deadlineMs, (runs) => {
-        if (read.isBatch) respondToBatch(node, asker, consistency, runs, nodeInstanceNumber);
-        else respondToQuery(node, asker, consistency, runs[0]!);
+      return node.execution.runtime!.queries.ask(requester, read, deadlineMs, (runs) => {
+        if (read.isBatch) respondToBatch(node, requester, consistency, runs, nodeInstanceNumber);
+        else respondToQuery(node, requester, consistency, runs[0]!);
       });
     case "live query":
-      return watchers.addQuery(asker, read.call, read.seen, deadlineMs);
+      return watchers.addQuery(requester, read.call, read.seen, deadlineMs);
   }
 }
 
 /** `readPage` stops at the size that may be sent, so that a refusal costs no more than an answer. */
 function respondPage(
   node: ServingNode,
-  asker: Asker,
+  requester: Requester,
   { limit }: ListRequest | LeasesRequest,
   readPage: (maxBytes: number) => readonly [Taken<unknown>, ClientResult],
 ): void {
-  if (refuseUntilReceived(node, asker)) return;
+  if (refuseUntilReceived(node, requester)) return;
   const maxBytes = limit === undefined ? MAX_LIST_BYTES : PAGE_BYTES;
   const { allowance } = node.execution.budget;
   const [{ items, bytes, next }, result] = readPage(Math.min(maxBytes, allowance));
   const isCutBySize = next !== undefined && items.length !== limit;
-  if (isCutBySize && allowance < maxBytes) return respond(node, asker, OVER_BUDGET);
-  respond(node, asker, isCutBySize && limit === undefined ? LIST_TOO_LARGE : result, bytes);
+  if (isCutBySize && allowance < maxBytes) return respond(node, requester, OVER_BUDGET);
+  respond(node, requester, isCutBySize && limit === undefined ? LIST_TOO_LARGE : result, bytes);
 }
 
 function* selectLeases(node: ServingNode, { lease, limit, after = "", maxKeys }: LeasesRequest): Generator<KeyLease> {

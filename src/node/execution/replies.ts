@@ -10,7 +10,7 @@ import type {
 import { excerptOf, MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { attributesOf } from "../../store/rows/row.ts";
 import { valueBytes } from "../../store/sizes.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import type { ServingNode } from "./serving_node.ts";
 
 type Cause = "busy" | "too_large" | "refused" | "unsupported";
@@ -24,9 +24,14 @@ export const OVER_BUDGET: RefusedResult = refusal(
 );
 
 /** Charges `units` to the answer budget. While that is exhausted, a short answer replaces a long one. */
-export function respond(node: ServingNode, asker: Asker, result: ClientResult, units: number = unitsOf(result)): void {
+export function respond(
+  node: ServingNode,
+  requester: Requester,
+  result: ClientResult,
+  units: number = unitsOf(result),
+): void {
   const sent = node.execution.budget.spend(units) ? result : shortened(result);
-  node.out.respond(asker.address, { ...sent, requestId: asker.requestId, node: node.name });
+  node.out.respond(requester.address, { ...sent, requestId: requester.requestId, node: node.name });
 }
 
 function unitsOf(result: ClientResult): number {
@@ -44,7 +49,7 @@ function shortened(result: ClientResult): ClientResult {
 /** Responds with a key's value and the instance that set it, or with a query's answer and where it ran. */
 export function respondValue(
   node: ServingNode,
-  asker: Asker,
+  requester: Requester,
   read: ValueResult["read"],
   value: string | null,
   instanceNumber: number | null,
@@ -55,18 +60,18 @@ export function respondValue(
   const bytes = needsMeasuring ? valueBytes(value) : 0;
   if (bytes > MAX_UPDATE_BYTES) {
     const reason = `the answer takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit`;
-    return respond(node, asker, refusal("too_large", reason), units);
+    return respond(node, requester, refusal("too_large", reason), units);
   }
   const result = { result: "value", value, instanceNumber, nodeInstanceNumber: node.instanceNumber, read } as const;
-  respond(node, asker, ranAt === undefined ? result : { ...result, ranAt }, units);
+  respond(node, requester, ranAt === undefined ? result : { ...result, ranAt }, units);
 }
 
 export function refusal(cause: Cause, reason: string, code?: ReplyCode): RefusedResult {
   return { result: "refused", reason, cause, ...(code && { code }) };
 }
 
-export function refuse(node: ServingNode, asker: Asker, cause: Cause, reason: string, code?: ReplyCode): void {
-  respond(node, asker, refusal(cause, reason, code));
+export function refuse(node: ServingNode, requester: Requester, cause: Cause, reason: string, code?: ReplyCode): void {
+  respond(node, requester, refusal(cause, reason, code));
 }
 
 /** Returns the local value of the empty key and the instance that set it. Both are `null` for a binary value. */

@@ -1,5 +1,5 @@
 import { Groups } from "../../common/groups.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import type { ClientAddress } from "../ports.ts";
 import type {
   ChangesRequest,
@@ -33,7 +33,7 @@ const SWEEP_MS = 1000;
 type Cancel = () => void;
 
 interface Watch {
-  readonly asker: Asker;
+  readonly requester: Requester;
   readonly deadlineMs: number;
   readonly cancel: Cancel;
 }
@@ -71,17 +71,21 @@ export class Watchers {
   }
 
   /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
-  add(asker: Asker, request: WatchRequest): void {
+  add(requester: Requester, request: WatchRequest): void {
     const { key = "", prefix = false, from } = request;
     const target = { key, prefix };
     this.#end(request.requestId);
     // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
     if (from === null || this.#isFarBehind(from) || (request.timeoutMs === 0 && from < this.node.instanceNumber)) {
       const first = from ?? this.node.instanceNumber;
-      return respond(this.node, asker, this.reader.updates(target, first, this.#subscriptions.skipIdle(target, first)));
+      return respond(
+        this.node,
+        requester,
+        this.reader.updates(target, first, this.#subscriptions.skipIdle(target, first)),
+      );
     }
-    const send = (result: UpdatesResult) => respond(this.node, asker, result);
-    this.#park(asker, this.node.env.now() + request.timeoutMs, (wake) => this.subscribe(target, from, wake), send);
+    const send = (result: UpdatesResult) => respond(this.node, requester, result);
+    this.#park(requester, this.node.env.now() + request.timeoutMs, (wake) => this.subscribe(target, from, wake), send);
   }
 
   /**
@@ -89,23 +93,28 @@ export class Watchers {
    *
    * @internal
    */
-  addForChanges(asker: Asker, { requestId, key, prefix, after, timeoutMs }: ChangesRequest): void {
+  addForChanges(requester: Requester, { requestId, key, prefix, after, timeoutMs }: ChangesRequest): void {
     const { node } = this;
     const target = { key, prefix };
     this.#end(requestId);
-    if (refuseUntilReceived(node, asker)) return;
+    if (refuseUntilReceived(node, requester)) return;
     const from = instanceAbove(after);
-    const send = (result: ChangesResult | GapResult) => respond(node, asker, result);
+    const send = (result: ChangesResult | GapResult) => respond(node, requester, result);
     if (timeoutMs > 0 && !this.#isFarBehind(from)) {
       return this.#park(
-        asker,
+        requester,
         node.env.now() + timeoutMs,
         (wake) => this.subscribeToChanges(target, after, wake),
         send,
       );
     }
     if (after <= this.reader.revision) return send(this.changes(target, after));
-    refuse(node, asker, "busy", `node ${node.name} has only reached revision ${this.reader.revision}, not ${after}`);
+    refuse(
+      node,
+      requester,
+      "busy",
+      `node ${node.name} has only reached revision ${this.reader.revision}, not ${after}`,
+    );
   }
 
   /**
@@ -113,17 +122,17 @@ export class Watchers {
    *
    * @internal
    */
-  addQuery(asker: Asker, call: Call, seen: SeenAnswer, deadlineMs: number): void {
+  addQuery(requester: Requester, call: Call, seen: SeenAnswer, deadlineMs: number): void {
     const { node } = this;
-    this.#end(asker.requestId);
+    this.#end(requester.requestId);
     this.#park<QueryNews>(
-      asker,
+      requester,
       deadlineMs,
       (wake) => node.execution.runtime!.queries.live.subscribe(call, { seen, wake }),
       (news) => {
-        if (typeof news !== "string") return respondToQuery(node, asker, "local", news);
+        if (typeof news !== "string") return respondToQuery(node, requester, "local", news);
         if (news === "no_room") noteLack(node, "watchers");
-        refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
+        refuse(node, requester, "busy", `node ${node.name} cannot watch this query now: read it instead`);
       },
     );
   }
@@ -157,7 +166,7 @@ export class Watchers {
   readonly #ageOf = (from: number): number => from < this.node.instanceNumber ? this.reader.ageOf(from) : 0;
 
   #park<Result>(
-    asker: Asker,
+    requester: Requester,
     deadlineMs: number,
     subscribe: (wake: (result: Result) => void) => Cancel | null,
     send: (result: Result) => void,
@@ -166,15 +175,15 @@ export class Watchers {
     this.#sweep();
     if (this.size >= MAX_WATCHERS) {
       noteLack(node, "watchers");
-      return refuse(node, asker, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
+      return refuse(node, requester, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
     }
     const cancel = subscribe((result) => {
-      this.#end(asker.requestId);
+      this.#end(requester.requestId);
       if (env.now() < deadlineMs) send(result);
     });
     if (cancel === null) return;
-    this.#watches.set(asker.requestId, { asker, deadlineMs, cancel });
-    this.#byClient.add(asker.address, asker.requestId);
+    this.#watches.set(requester.requestId, { requester, deadlineMs, cancel });
+    this.#byClient.add(requester.address, requester.requestId);
   }
 
   /**
@@ -239,9 +248,9 @@ export class Watchers {
    * @internal
    */
   handOver(): void {
-    for (const [requestId, { asker }] of this.#watches) {
+    for (const [requestId, { requester }] of this.#watches) {
       this.#end(requestId);
-      redirectToServingPeer(this.node, asker);
+      redirectToServingPeer(this.node, requester);
     }
   }
 
@@ -289,6 +298,6 @@ export class Watchers {
     if (watch === undefined) return;
     watch.cancel();
     this.#watches.delete(requestId);
-    this.#byClient.remove(watch.asker.address, requestId);
+    this.#byClient.remove(watch.requester.address, requestId);
   }
 }

@@ -11,7 +11,7 @@ import type { OperationResult, SessionResult, Update } from "../../store/operati
 import { updateBytes } from "../../store/sizes.ts";
 import { randomId } from "../membership/storage_id.ts";
 import type { TimerName } from "../outbox.ts";
-import { type Asker, SHORT_QUEUE } from "../replication/pending_updates.ts";
+import { type Requester, SHORT_QUEUE } from "../replication/pending_updates.ts";
 import { noteLack } from "../status/recent_refusals.ts";
 import { Administration } from "./administration.ts";
 import { redirection, refuse, respond } from "./replies.ts";
@@ -36,7 +36,7 @@ export class Writes {
   }
 
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
-  open(asker: Asker, isStale = false, renews = false): void {
+  open(requester: Requester, isStale = false, renews = false): void {
     const { node } = this;
     const lack = renews
       ? null
@@ -47,10 +47,10 @@ export class Writes {
       : null;
     if (lack !== null) {
       noteLack(node, lack);
-      return refuse(node, asker, "busy", lack === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
+      return refuse(node, requester, "busy", lack === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
     }
     const id = randomId(node.env);
-    respond(node, asker, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
+    respond(node, requester, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
   }
 
   get #queueFullReason(): string {
@@ -59,26 +59,26 @@ export class Writes {
   }
 
   /** Proposes an update, unless it has been applied already. */
-  propose(asker: Asker, { update: given, timeoutMs, token }: ProposeRequest): void {
+  propose(requester: Requester, { update: given, timeoutMs, token }: ProposeRequest): void {
     const { node, node: { state, replication: { proposals } } } = this;
     const update = updateOf(given, state.hasMachine, token);
-    if ("result" in update) return respond(node, asker, update);
+    if ("result" in update) return respond(node, requester, update);
     const bytes = updateBytes(update);
     const reason = bytes > MAX_ENTRY_BYTES ? sizeError(given) : null;
-    if (reason !== null) return refuse(node, asker, "too_large", reason);
+    if (reason !== null) return refuse(node, requester, "too_large", reason);
     const known = state.sessions.resultOf(update, node.instanceNumber);
-    if (known !== null) return respond(node, asker, this.outcomeOf(update, known));
+    if (known !== null) return respond(node, requester, this.outcomeOf(update, known));
     const peer = node.delegate ?? node.execution.runtime?.routing.peerForCommand(update, node) ?? null;
     const redirect = redirection(node, peer);
-    if (redirect !== null) return respond(node, asker, redirect);
+    if (redirect !== null) return respond(node, requester, redirect);
     // Only a short, single write waits at a node that has yet to join.
     const mayWait = (update.kind === "put" || update.kind === "command") && bytes <= MAX_ENTRY_BYTES;
-    if (!mayWait && refuseUntilReceived(node, asker)) return;
+    if (!mayWait && refuseUntilReceived(node, requester)) return;
     const deadlineMs = node.env.now() + timeoutMs;
-    if (!proposals.add({ update, bytes, asker, deadlineMs })) {
+    if (!proposals.add({ update, bytes, requester, deadlineMs })) {
       noteLack(node, "queue");
       // The outcome is unknown, because another node may already have proposed the update.
-      return respond(node, asker, unknownOutcome(this.#queueFullReason));
+      return respond(node, requester, unknownOutcome(this.#queueFullReason));
     }
     node.offerSoon();
     this.#scheduleDeadline(deadlineMs);
@@ -110,18 +110,18 @@ export class Writes {
     if (proposal === undefined) return;
     // Extending the new object is faster than the polymorphic spread in `respond`.
     const response = this.outcomeOf(proposal.update, result) as Draft<ClientResponse>;
-    response.requestId = proposal.asker.requestId;
+    response.requestId = proposal.requester.requestId;
     response.node = name;
-    out.respond(proposal.asker.address, response);
+    out.respond(proposal.requester.address, response);
   }
 
   /** Hands over the waiting commands that only a peer can run, as after a switch of the version. */
   #redirectCommands(): void {
     const { node, node: { replication: { proposals }, execution: { runtime } } } = this;
     if (proposals.size === 0 || !runtime?.routing.isMixed) return;
-    for (const { update, asker } of proposals.all) {
+    for (const { update, requester } of proposals.all) {
       const redirect = redirection(node, runtime.routing.peerForCommand(update, node));
-      if (redirect !== null && proposals.settle(update.session)) respond(node, asker, redirect);
+      if (redirect !== null && proposals.settle(update.session)) respond(node, requester, redirect);
     }
   }
 
@@ -131,7 +131,7 @@ export class Writes {
     if (this.node.replication.proposals.size === 0) return;
     const redirect = redirection(this.node, this.node.delegate);
     if (redirect === null) return;
-    for (const { asker } of this.node.replication.proposals.handOver()) respond(this.node, asker, redirect);
+    for (const { requester } of this.node.replication.proposals.handOver()) respond(this.node, requester, redirect);
   }
 
   /**
@@ -144,7 +144,7 @@ export class Writes {
     const text = `node ${node.name} has turned to another cluster, because it reached no majority of the first: ` +
       "see paxos status";
     const answer = unknownOutcome(text);
-    for (const { asker } of node.replication.proposals.handOver()) respond(node, asker, answer);
+    for (const { requester } of node.replication.proposals.handOver()) respond(node, requester, answer);
     this.#administration.answerAll(answer);
   }
 
@@ -152,8 +152,8 @@ export class Writes {
   expire(): void {
     const nowMs = this.node.env.now();
     this.#deadlineTimerMs = Infinity;
-    for (const { asker } of this.node.replication.proposals.expire(nowMs)) {
-      respond(this.node, asker, this.outcomeOfLate());
+    for (const { requester } of this.node.replication.proposals.expire(nowMs)) {
+      respond(this.node, requester, this.outcomeOfLate());
     }
     const { nextDeadlineMs, size } = this.node.replication.proposals;
     if (nextDeadlineMs === null) return;
@@ -171,13 +171,13 @@ export class Writes {
   }
 
   /** Proposes a member's removal if it is safe, and responds once it is applied. */
-  remove(asker: Asker, request: RemoveRequest): void {
-    this.#administration.receive(asker, request);
+  remove(requester: Requester, request: RemoveRequest): void {
+    this.#administration.receive(requester, request);
   }
 
   /** Moves the instance number forward, and responds once it is reached. */
-  advance(asker: Asker, request: AdvanceRequest): void {
-    this.#administration.receive(asker, request);
+  advance(requester: Requester, request: AdvanceRequest): void {
+    this.#administration.receive(requester, request);
   }
 
   /** One timer serves all deadlines. It is set to the earliest one. */

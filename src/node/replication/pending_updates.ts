@@ -30,7 +30,7 @@ import { updateBytes } from "../../store/sizes.ts";
 import { POSITIONS } from "../../store/steps.ts";
 
 /** The client to answer. */
-export interface Asker {
+export interface Requester {
   /** Its address. */
   readonly address: ClientAddress;
   /** The ID of its request. */
@@ -56,13 +56,13 @@ export interface Proposal {
   /** Its size as JSON, in bytes. */
   readonly bytes: number;
   /** The client that waits for the outcome. */
-  readonly asker: Asker;
+  readonly requester: Requester;
   /** When to give up, on the clock of the node, in milliseconds. */
   readonly deadlineMs: number;
 }
 
 /** The placeholder for the client of a forwarded update, which the forwarding node answers. */
-const PEER: Asker = { address: "", requestId: "" };
+const PEER: Requester = { address: "", requestId: "" };
 
 /** Maximum number of pending updates. */
 export const MAX_PROPOSALS: number = 2 * MAX_ACTIVE_SESSIONS;
@@ -177,17 +177,17 @@ export class PendingUpdates {
 
   /** Queues an update, or replaces it on a retry. Returns `false` if the queue is full. */
   add(proposal: Proposal): boolean {
-    const { asker: { requestId }, update: { session: [, id, sequence] } } = proposal;
+    const { requester: { requestId }, update: { session: [, id, sequence] } } = proposal;
     const waiting = this.#updates.get(id);
     const bytes = this.#bytes + proposal.bytes - (waiting?.bytes ?? 0);
     if ((waiting === undefined && this.size >= this.#maxSize) || bytes > MAX_WAITING_BYTES) return false;
     // A late datagram does not replace a newer update, and a duplicated one does not extend the deadline.
     const isNew = waiting === undefined ||
-      (waiting.update.session[2] <= sequence && waiting.asker.requestId !== requestId);
+      (waiting.update.session[2] <= sequence && waiting.requester.requestId !== requestId);
     if (!isNew) return true;
     this.#updates.set(id, proposal);
     this.#bytes = bytes;
-    this.#forwarded += Number(proposal.asker === PEER) - Number(waiting?.asker === PEER);
+    this.#forwarded += Number(proposal.requester === PEER) - Number(waiting?.requester === PEER);
     this.#conditional += Number(isConditional(proposal.update)) -
       Number(waiting !== undefined && isConditional(waiting.update));
     if (proposal.deadlineMs < this.#latestMs - URGENT_MS) this.#isInOrder = false;
@@ -198,14 +198,18 @@ export class PendingUpdates {
   /** Queues a peer's update at the back. The peer keeps it too, so it may be dropped at any time. */
   addForwarded(update: Update, deadlineMs: number): void {
     const waiting = this.#updates.get(update.session[1]);
-    if (waiting !== undefined && (waiting.asker !== PEER || waiting.update.session[2] >= update.session[2])) return;
+    if (waiting !== undefined && (waiting.requester !== PEER || waiting.update.session[2] >= update.session[2])) return;
     if (waiting !== undefined) this.#remove(waiting);
-    this.add({ update, bytes: updateBytes(update), asker: PEER, deadlineMs: Math.max(deadlineMs, this.#latestMs) });
+    this.add({ update, bytes: updateBytes(update), requester: PEER, deadlineMs: Math.max(deadlineMs, this.#latestMs) });
   }
 
   /** Drops the updates that peers have forwarded. */
   dropForwarded(): void {
-    if (this.#forwarded > 0) { for (const proposal of this.all) if (proposal.asker === PEER) this.#remove(proposal); }
+    if (this.#forwarded > 0) {
+      for (const proposal of this.all) {
+        if (proposal.requester === PEER) this.#remove(proposal);
+      }
+    }
   }
 
   /** Adds a membership change. It replaces an earlier one for the same name. */
@@ -272,8 +276,8 @@ export class PendingUpdates {
     this.#removed = 0;
   }
 
-  #remove({ update, bytes, asker }: Proposal): void {
-    if (asker === PEER) this.#forwarded--;
+  #remove({ update, bytes, requester }: Proposal): void {
+    if (requester === PEER) this.#forwarded--;
     if (isConditional(update)) this.#conditional--;
     this.#updates.delete(update.session[1]);
     this.#bytes -= bytes;
@@ -326,7 +330,7 @@ export class PendingUpdates {
     const proposal = this.#updates.get(id);
     if (proposal?.update.session[2] !== sequence) return undefined;
     this.#remove(proposal);
-    return proposal.asker === PEER ? undefined : proposal;
+    return proposal.requester === PEER ? undefined : proposal;
   }
 
   /** Removes and returns all updates whose deadline has passed. */
@@ -334,7 +338,7 @@ export class PendingUpdates {
     const late = this.all.filter(({ deadlineMs }) => deadlineMs <= nowMs);
     if (this.size > SHORT_QUEUE) this.#timeouts += late.length;
     for (const proposal of late) this.#remove(proposal);
-    return late.filter(({ asker }) => asker !== PEER);
+    return late.filter(({ requester }) => requester !== PEER);
   }
 
   /** Removes and returns all updates, so that another node can take over. */

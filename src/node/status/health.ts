@@ -1,7 +1,7 @@
 import type { TimerName } from "../outbox.ts";
 import { excerptOf, jsonBytes, MAX_DATAGRAM_BYTES, MAX_LEASE_BYTES } from "../../store/limits.ts";
 import type { Poll } from "../membership/polls.ts";
-import type { Asker } from "../replication/pending_updates.ts";
+import type { Requester } from "../replication/pending_updates.ts";
 import { BRIEF_ID, hasQuorum, type PeerReport, type StatusResult, type StoreUsage } from "../../protocol/requests.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
@@ -19,7 +19,7 @@ export const SILENT_INTERVALS = 4;
 const MAX_PENDING = 64;
 
 interface PendingStatus {
-  readonly asker: Asker;
+  readonly requester: Requester;
   readonly poll: Poll;
   readonly deadlineMs: number;
   /** The node's cluster ID when the poll began. */
@@ -70,37 +70,37 @@ export class Health {
   }
 
   /** Handles a status request. With `reach`, polls the peers first. */
-  ask(asker: Asker, reach: boolean): void {
-    if (this.#pending.has(asker.requestId)) return;
-    if (!reach || this.#pending.size >= MAX_PENDING) return this.#answer(asker, null, reach);
+  ask(requester: Requester, reach: boolean): void {
+    if (this.#pending.has(requester.requestId)) return;
+    if (!reach || this.#pending.size >= MAX_PENDING) return this.#answer(requester, null, reach);
     this.node.execution.runtime?.scheduler.expectMessages(REACH_MS);
-    this.#beginPoll(asker);
+    this.#beginPoll(requester);
     this.review();
   }
 
-  #answer(asker: Asker, poll: Poll | null, reach: boolean): void {
+  #answer(requester: Requester, poll: Poll | null, reach: boolean): void {
     const status = this.status(poll);
-    const isBrief = asker.requestId.startsWith(BRIEF_ID);
-    respond(this.node, asker, isBrief ? briefStatus(status, reach, this.node.replication.time.clockMs) : status);
+    const isBrief = requester.requestId.startsWith(BRIEF_ID);
+    respond(this.node, requester, isBrief ? briefStatus(status, reach, this.node.replication.time.clockMs) : status);
   }
 
-  #beginPoll(asker: Asker): void {
+  #beginPoll(requester: Requester): void {
     const { env, state: { clusterId }, membership: { polls } } = this.node;
     const poll = polls.begin(() => this.review(), true);
-    this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
+    this.#pending.set(requester.requestId, { requester, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
 
   /** Answers the requests whose poll has completed or timed out. */
   review(): void {
     const { node, node: { env, peers } } = this;
-    for (const [requestId, { asker, poll, deadlineMs, clusterId }] of this.#pending) {
+    for (const [requestId, { requester, poll, deadlineMs, clusterId }] of this.#pending) {
       const isIncomplete = peers.some((name) => !poll.answers.has(name));
       if (isIncomplete && env.now() < deadlineMs) continue;
       this.#pending.delete(requestId);
       node.membership.polls.end(poll);
       // The peers ignored this node until it had their cluster ID, so their silence says nothing about the network.
-      if (isIncomplete && clusterId !== node.state.clusterId) this.#beginPoll(asker);
-      else this.#answer(asker, poll, true);
+      if (isIncomplete && clusterId !== node.state.clusterId) this.#beginPoll(requester);
+      else this.#answer(requester, poll, true);
     }
     // Poll retries to distant peers are too infrequent to enforce the deadline, so it has its own timer.
     const [oldest] = this.#pending.values();

@@ -4,7 +4,7 @@ import type { Entry } from "../../store/entry.ts";
 import type { Operation, OperationResult, SessionResult, Update } from "../../store/operations.ts";
 import { Members } from "../../store/members.ts";
 import type { SnapshotMessage } from "../../protocol/messages.ts";
-import type { Asker } from "../../node/replication/pending_updates.ts";
+import type { Requester } from "../../node/replication/pending_updates.ts";
 import type { ProposedResult, ProposeRequest } from "../../protocol/requests.ts";
 import { Sessions, type SessionState, type Tagged } from "../../store/sessions.ts";
 import { REFUSALS } from "../../store/refusals.ts";
@@ -74,12 +74,12 @@ class ExpiredAsNotChosenWrites extends Writes {
 
 /** Checks a condition against the local value before proposing. */
 class EarlyConditionWrites extends Writes {
-  override propose(asker: Asker, request: ProposeRequest): void {
+  override propose(requester: Requester, request: ProposeRequest): void {
     const { expect, key = "" } = request.update;
     if (expect === undefined || expect === this.node.state.store.read(key)) {
-      return super.propose(asker, request);
+      return super.propose(requester, request);
     }
-    respond(this.node, asker, {
+    respond(this.node, requester, {
       result: "proposed",
       outcome: "not_chosen",
       instanceNumber: null,

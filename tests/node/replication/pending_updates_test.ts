@@ -20,7 +20,7 @@ function update(value: string, more: Partial<ClientUpdate> = {}): Update {
 }
 
 function waitingFor(update: Update, requestId: string): Proposal {
-  return { update, bytes: jsonBytes(update), asker: { address: "", requestId }, deadlineMs: 9 };
+  return { update, bytes: jsonBytes(update), requester: { address: "", requestId }, deadlineMs: 9 };
 }
 
 function waiting(...updates: Update[]): PendingUpdates {

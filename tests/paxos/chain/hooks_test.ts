@@ -126,7 +126,7 @@ systemTest("a node calls each method that the guide lists", () => {
 Deno.test("a node's public parts can be called directly", () => {
   const cluster = new VirtualCluster({ nodeClass: MasterNode });
   const node = cluster.node(elect(cluster));
-  const asker = (requestId: string) => ({ address: "client", requestId });
+  const requester = (requestId: string) => ({ address: "client", requestId });
   const told = (use: () => void): string[] => {
     use();
     return node.takeEffects().flatMap((effect) => effect.kind === "respond" ? [formatResult(effect.response)] : []);
@@ -138,12 +138,14 @@ Deno.test("a node's public parts can be called directly", () => {
   const refusal = { result: "refused", reason: "no", requestId: "n", node: node.name } as const;
   const update = operationOf({ value: "y", session: [instanceNumber, "s", 1] });
   const proceed = () => node.out.respond("client", refusal);
-  const read = { asker: asker("r"), deadlineMs: node.env.now() + 9, isRoutine: false, proceed };
+  const read = { requester: requester("r"), deadlineMs: node.env.now() + 9, isRoutine: false, proceed };
   assertEquals(told(() => node.execution.reads.wait(read)), ["refused"]);
-  assertEquals(told(() => node.execution.watchers.add(asker("w"), watch)).length, 1);
-  assertEquals(told(() => node.execution.health.ask(asker("h"), false)).length, 1);
+  assertEquals(told(() => node.execution.watchers.add(requester("w"), watch)).length, 1);
+  assertEquals(told(() => node.execution.health.ask(requester("h"), false)).length, 1);
   assertEquals(told(() => node.out.respond("client", refusal)), ["refused"]);
-  assert(node.replication.proposals.add({ update, bytes: 9, asker: asker("p"), deadlineMs: node.env.now() + 99 }));
+  assert(
+    node.replication.proposals.add({ update, bytes: 9, requester: requester("p"), deadlineMs: node.env.now() + 99 }),
+  );
   assertEquals(node.nextEntry()?.updates, [update]);
   assertEquals([node.execution.reads.wantDecision, node.execution.reads.size, node.execution.watchers.size], [
     false,

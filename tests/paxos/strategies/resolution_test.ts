@@ -40,7 +40,7 @@ Deno.test("each nack doubles the backoff window up to 2 s, and a decision resets
   node.replication.proposals.add({
     update: operationOf({ value: "x", session: [0, "x", 1] }),
     bytes: 9,
-    asker: { address: "", requestId: "r" },
+    requester: { address: "", requestId: "r" },
     deadlineMs: 9,
   });
   const waits = (): number[] =>

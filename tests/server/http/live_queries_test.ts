@@ -107,7 +107,9 @@ systemTest("HTTP serves the live queries of a state machine", async (t) => {
   await t.step("a key counts as one of the store unless its query is known to exist", async () => {
     using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
     for (const key of ['["user",1]', '["user",1,2]', '["user']) {
-      for (const asker of [client, relayed]) assertEquals(await namesQuery(routerOf(asker), key, {}), false, key);
+      for (const requester of [client, relayed]) {
+        assertEquals(await namesQuery(routerOf(requester), key, {}), false, key);
+      }
     }
   });
 

@@ -60,7 +60,7 @@ export interface QueryRun extends TimedQuery {
 export interface QueryWaiter {
   /** A `batch` takes long answers as copies, and does not wait for an account that is slow. */
   readonly kind: "single" | "batch" | "live";
-  readonly asker?: Requester;
+  readonly requester?: Requester;
   /** Called when a query's turn has come. The query runs only if this returns `true` for one of its waiters. */
   isWaiting(): boolean;
   /** Gets `null` if the query was no longer wanted, or would have had to wait. */
@@ -116,13 +116,13 @@ export class Queries {
 
   /** Runs the queries of one request. One has no run if the node has no time for it, or it would delay its batch. */
   ask(
-    asker: Requester,
+    requester: Requester,
     { calls, isBatch }: Readonly<{ calls: readonly Call[]; isBatch: boolean }>,
     deadlineMs: number,
     respond: (runs: readonly (QueryRun | null)[]) => void,
   ): void {
     const { node, node: { env, state: { clusterId } } } = this;
-    const sender = `${asker.address} ${asker.requestId}`;
+    const sender = `${requester.address} ${requester.requestId}`;
     if (this.#senders.has(sender)) return;
     const runs = new Array<QueryRun | null>(calls.length).fill(null);
     const token = calls[0]?.token;
@@ -134,7 +134,7 @@ export class Queries {
     let open = calls.length;
     const waiter: QueryWaiter = {
       kind: isBatch ? "batch" : "single",
-      asker,
+      requester,
       isWaiting: () => node.state.clusterId === clusterId && !node.isOutvoted && env.now() < untilMs,
       done: (run, position) => {
         runs[position] = run;
@@ -190,7 +190,7 @@ export class Queries {
       let reads: ReadSet | undefined;
       for (const { waiter } of waiters) {
         isWanted ||= waiter.isWaiting();
-        isGuarded ||= !waiter.asker?.isUnguarded;
+        isGuarded ||= !waiter.requester?.isUnguarded;
         takesCopy &&= waiter.kind === "batch";
         if (waiter.kind === "live") reads = new ReadSet();
       }
@@ -292,6 +292,6 @@ function finish(jobs: Map<string, Job>, { text }: Call, run: QueryRun | null): v
 }
 
 /** Returns the ID that all copies of a single query's request share; empty for any other waiter. */
-function originalIdOf({ kind, asker }: QueryWaiter): string {
-  return kind === "single" ? asker!.requestId.replace(TCP_ID_SUFFIX, "") : "";
+function originalIdOf({ kind, requester }: QueryWaiter): string {
+  return kind === "single" ? requester!.requestId.replace(TCP_ID_SUFFIX, "") : "";
 }
