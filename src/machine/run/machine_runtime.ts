@@ -1,6 +1,6 @@
 import { Scheduler } from "./scheduler.ts";
 import { TimeLimit } from "./time_limit.ts";
-import { Execution, type Selection } from "./commands/execution.ts";
+import { CommandRunner, type Selection } from "./commands/command_runner.ts";
 import type { MachineNode, MachineTimer, RuntimeNode } from "./runtime_node.ts";
 import type { CommandRun, Overlong } from "../../protocol/messages.ts";
 import { BackgroundWork } from "./background_work.ts";
@@ -35,7 +35,7 @@ export class MachineRuntime {
   readonly routing: CallRouting;
   readonly reports: MachineReports;
   readonly timerAudit: TimerAudit;
-  readonly #execution: Execution;
+  readonly #runner: CommandRunner;
   readonly #maintenance: Maintenance;
   readonly #indexer: Indexer;
   readonly #trialLog: TrialLog;
@@ -56,7 +56,7 @@ export class MachineRuntime {
     const scheduler = this.scheduler = node.createPiece(Scheduler, node);
     const timeLimit = this.timeLimit = new TimeLimit(node);
     const rollout = this.rollout = node.createPiece(Rollout, node);
-    this.#execution = node.createPiece(Execution, node, timeLimit, scheduler);
+    this.#runner = node.createPiece(CommandRunner, node, timeLimit, scheduler);
     this.queries = new Queries(node, scheduler, timeLimit);
     this.#maintenance = new Maintenance(node);
     this.#indexer = new Indexer(node, scheduler, timeLimit, this.queries.live);
@@ -70,7 +70,7 @@ export class MachineRuntime {
 
   /** Returns whether this node would truncate the update's long argument when it puts the update in an entry. */
   cuts(update: Update): boolean {
-    return this.#execution.mayCut(update);
+    return this.#runner.mayCut(update);
   }
 
   /** Returns the result of an applied command as its client gets it. */
@@ -85,7 +85,7 @@ export class MachineRuntime {
 
   /** Runs the selected calls and those that are due, and returns this node's own entry with its operations. */
   complete(entry: Entry, selection: Selection): Entry {
-    return this.#execution.complete(entry, selection, this.#source);
+    return this.#runner.complete(entry, selection, this.#source);
   }
 
   /** Call this after each entry, before the next instance begins. */
@@ -93,7 +93,7 @@ export class MachineRuntime {
     const commits = results.filter((result): result is CommitResult => result.operation.kind === "commit");
     this.scheduler.decided();
     this.scheduler.counts.applied(commits);
-    this.#execution.applied(entry, results);
+    this.#runner.applied(entry, results);
     this.#indexer.applied(commits);
     if (!this.rollout.isSettled) this.rollout.failures.applied(commits);
     this.#maintenance.applied(commits);
@@ -102,7 +102,7 @@ export class MachineRuntime {
 
   /** Call this after a snapshot was installed. */
   skipped(): void {
-    this.#execution.reservation.expire();
+    this.#runner.reservation.expire();
     this.scheduler.decided();
   }
 
@@ -123,7 +123,7 @@ export class MachineRuntime {
   }
 
   timerFired(name: MachineTimer | "sync"): void {
-    const { reservation } = this.#execution;
+    const { reservation } = this.#runner;
     if (name === "sync") {
       this.node.replication.time.checkLead();
       this.timerAudit.advance(this.routing.isMixed);
@@ -162,7 +162,7 @@ export class MachineRuntime {
   /** Handles a peer's report of a slow call. */
   receive(report: { readonly run: CommandRun } | { readonly overlong: Overlong }): void {
     if (!("run" in report)) return this.timeLimit.remember(report.overlong);
-    this.#execution.receive(report.run);
+    this.#runner.receive(report.run);
     this.background.leaveToPeer();
     this.background.review();
   }
@@ -172,7 +172,7 @@ export class MachineRuntime {
    * now.
    */
   leave(): boolean {
-    return this.#execution.reservation.leave();
+    return this.#runner.reservation.leave();
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Hello } from "../../protocol/messages.ts";
-import type { Selection } from "../../machine/run/commands/execution.ts";
+import type { Selection } from "../../machine/run/commands/command_runner.ts";
 import type { Item } from "../../machine/run/commands/entry_run.ts";
 import { isInvocation, stepsOf, type Update } from "../../store/operations.ts";
 import type { Refusal } from "../../store/refusals.ts";

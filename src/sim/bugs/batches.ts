@@ -2,10 +2,10 @@
 import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { CommandSource } from "../../machine/run/commands/entry_run.ts";
-import { Execution, type Selection } from "../../machine/run/commands/execution.ts";
+import { CommandRunner, type Selection } from "../../machine/run/commands/command_runner.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import type { ClientAddress } from "../../node/ports.ts";
-import { Execution as NodeExecution } from "../../node/execution/execution.ts";
+import { Execution } from "../../node/execution/execution.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Output } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
@@ -68,7 +68,7 @@ export const NOTING: Subject = {
 function nodeTrusting(
   isRecent: (request: ClientRequest & { operation: "get" }, instance: number) => boolean,
 ): NodeClass {
-  class TrustingExecution extends NodeExecution {
+  class TrustingExecution extends Execution {
     override receive(address: ClientAddress, request: ClientRequest): void {
       const isLocal = request.operation === "get" && isRecent(request, this.node.instanceNumber);
       super.receive(address, isLocal ? { ...request, local: true } : request);
@@ -78,7 +78,7 @@ function nodeTrusting(
 }
 
 /** Adds the writes of the command that ran last to its batch, even if the batch has ended before that command. */
-class KeepsLeftOutWrites extends Execution {
+class KeepsLeftOutWrites extends CommandRunner {
   override complete(entry: Entry, selection: Selection, source: CommandSource): Entry {
     let last = null as Output | null;
     const speculate: CommandSource["speculate"] = (...job) => {
@@ -108,7 +108,7 @@ export const BATCH_BUGS: readonly BugDefinition[] = causing(["linearizability"],
     name: "batch-keeps-extra-writes",
     rule: BATCHED_COMMANDS_RULE,
     ruleRef: "C20",
-    ...withBuggyParts({ Execution: KeepsLeftOutWrites }, NOTING),
+    ...withBuggyParts({ CommandRunner: KeepsLeftOutWrites }, NOTING),
     kinds: ["exactly-once"],
   },
   {

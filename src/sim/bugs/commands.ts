@@ -1,7 +1,7 @@
 // Planted bugs in how a proposer runs commands.
 import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Execution } from "../../machine/run/commands/execution.ts";
+import { CommandRunner } from "../../machine/run/commands/command_runner.ts";
 import type { Call } from "../../machine/run/call.ts";
 import { Scheduler } from "../../machine/run/scheduler.ts";
 import { SLOW_MS } from "../../machine/run/time_limit.ts";
@@ -34,7 +34,7 @@ const DRAWING: Subject = {
   check: (collections) => Tickets.definition.check!(collections as never),
 };
 
-class ReusesStaleWrites extends Execution {
+class ReusesStaleWrites extends CommandRunner {
   protected override isUnchangedSince(): boolean {
     return true;
   }
@@ -70,7 +70,7 @@ export const COMMAND_BUGS: readonly BugDefinition[] = [
     name: "stale-writes",
     rule: "the writes of a command are proposed only for the state on which it ran",
     ruleRef: "C11",
-    ...withBuggyParts({ Execution: ReusesStaleWrites }, DRAWING),
+    ...withBuggyParts({ CommandRunner: ReusesStaleWrites }, DRAWING),
     kinds: ["error"],
   },
   {

@@ -4,7 +4,7 @@ import { decodeState, encodeState, type NodeState } from "../../node/node_state.
 import type { Input, Outside, Store } from "../../node/ports.ts";
 import { Room } from "../../node/replication/room.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { Selection } from "../../machine/run/commands/execution.ts";
+import type { Selection } from "../../machine/run/commands/command_runner.ts";
 import type { Update } from "../../store/operations.ts";
 import { withParts } from "../world/with_parts.ts";
 import { SimDisk } from "../world/disk.ts";

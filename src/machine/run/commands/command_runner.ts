@@ -56,7 +56,7 @@ type Run = CommandRun & Readonly<{ reserves?: boolean }>;
  *
  * @internal
  */
-export class Execution implements RunParts {
+export class CommandRunner implements RunParts {
   readonly reservation: Reservation;
   readonly cutSeries: Map<string, true> = new Map();
   readonly #order: EntryOrder;
