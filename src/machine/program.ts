@@ -39,7 +39,7 @@ export interface Keys {
   /** Returns the entries that the node has computed for an index, or why they cannot be read now. */
   openIndex(index: IndexFunction): IndexReader | IndexOutage;
   /** Set if the store would take another small row. */
-  readonly hasRoom: boolean;
+  readonly hasSpace: boolean;
   /** Only a query has one. */
   readonly cache: ItemCache | undefined;
   /** Has the effects of `get`, for an item that was found in the cache. `length` includes the key. */

@@ -7,7 +7,7 @@ import type { MachineTimer } from "../machine/run/runtime_node.ts";
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
 type ServiceTimer = "deadline" | "expiry" | "status" | "live review";
 type StrategyTimer = "lease" | "election" | "extension" | "forward" | "announce" | "group commit" | "thrifty";
-type HostTimer = "room" | "flow control" | "leave";
+type HostTimer = "space" | "flow control" | "leave";
 
 /**
  * The timers of the shipped nodes. A subclass may set any other, so public signatures say `string`, and a `timerFired`

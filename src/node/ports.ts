@@ -116,7 +116,7 @@ export interface NodeOptions extends RuntimeOptions {
    *
    * @internal
    */
-  readonly measureRoom?: () => {
+  readonly measureSpace?: () => {
     readonly resource: string;
     readonly spareWeight: number;
     readonly entryBytes?: number;

@@ -55,7 +55,7 @@ export interface Hello {
   /** The `idempotencyTtlMs` of its build. */
   readonly idempotencyTtlMs?: number;
   /** The weight of the sender's store, the most that its host can hold, and the largest entry it can save. */
-  readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
+  readonly space?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
   readonly predecessors?: readonly Predecessor[];
   /**

@@ -122,7 +122,7 @@ export function failureQuoting(data: string, textWith: (data: string) => string)
 }
 
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */
-export const NO_ROOM = "too many clients";
+export const TOO_MANY_CLIENTS = "too many clients";
 
 export type FailedStep = readonly [failure: StepFailure, reason: string];
 
@@ -163,7 +163,7 @@ export const REFUSALS = {
     code: "mismatch",
     text: `${actual === null ? "there is no value" : `instance ${actual} decided the value`}, not instance ${expected}`,
   }),
-  sessionsFull: () => ({ code: "sessions_full", text: NO_ROOM }),
+  sessionsFull: () => ({ code: "sessions_full", text: TOO_MANY_CLIENTS }),
   resultsFull: () => ({
     code: "results_full",
     text: "too many long results are kept for retries: try again in a minute, and reuse clients",

@@ -37,9 +37,9 @@ function start(Machine: AnyMachineClass, ceiling?: number) {
   const restart = (names: string[], Next = Machine) => {
     for (const name of names) {
       const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents.weight : 0;
-      const measureRoom = () => ({ resource: "disk", spareWeight: ceiling! - weight() } as const);
+      const measureSpace = () => ({ resource: "disk", spareWeight: ceiling! - weight() } as const);
       cluster.crash(name);
-      cluster.start(name, { createMachine: () => new Next(), ...(ceiling && { measureRoom }) });
+      cluster.start(name, { createMachine: () => new Next(), ...(ceiling && { measureSpace }) });
     }
     cluster.run(5000);
   };

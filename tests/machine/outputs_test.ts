@@ -148,15 +148,15 @@ Deno.test("a node writes again if a large accept stops arriving", () => {
 });
 
 Deno.test("the proposer refuses writes that no quorum can save", async () => {
-  const measureRoom = () => ({ resource: "disk", spareWeight: 1e9, entryBytes: 50_000 });
-  const cluster = new MachineCluster(Dice, {}, { measureRoom });
+  const measureSpace = () => ({ resource: "disk", spareWeight: 1e9, entryBytes: 50_000 });
+  const cluster = new MachineCluster(Dice, {}, { measureSpace });
   assertEquals([60_000, 40_000].map((size) => cluster.command("fill", { sizes: [size] }).cause), [
     "no_room",
     undefined,
   ]);
   const data: MigrationStep<"items"> = ({ items }) => items.set("large", "x".repeat(60_000));
   cluster.Machine = machine({ ...DICE, versions: { 2: { data, calls: {} } } });
-  cluster.restart(NAMES, { measureRoom });
+  cluster.restart(NAMES, { measureSpace });
   assertEquals(cluster.node("A").state.dataVersion!.version, 1);
   assertStringIncludes((await observe(cluster)).text, "the switch to version 2 waits for room");
 });

@@ -119,12 +119,12 @@ longTest("a node counts the segments that it is deleting as free space, and make
   const segments = { missingBytes: 0, deletingBytes: () => deletingBytes };
   const state = new MachineState(new Members([["A", "A"]]));
   const gauge = new HostGauge(state, { ...DEFAULT_SIZES }, store, { directory: "d" }, segments);
-  assertEquals([gauge.room().entryBytes, segments.missingBytes], [0, 20_000_000]);
+  assertEquals([gauge.freeSpace().entryBytes, segments.missingBytes], [0, 20_000_000]);
   deletingBytes = 3_000_000;
-  assertEquals(gauge.room().entryBytes, 550_000);
+  assertEquals(gauge.freeSpace().entryBytes, 550_000);
   const missingOn = (size: string) => {
     run("mount", "-o", `remount,size=${size}`, disk!);
-    gauge.room();
+    gauge.freeSpace();
     return Math.round(segments.missingBytes / 1e6);
   };
   // Of 20 MB, the state file and the reserve take 4 MB each.

@@ -40,7 +40,7 @@ function conversations(): Line[][] {
 const comparable = (text: string): string =>
   text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
     .replace(/"program":"[^"]*"/, '"program":""').replace(/,"saveMs":\d+/, "").replace(/,"capacity":\[.*?\]/, "")
-    .replace(/,"room":\{.*?\}/, "")
+    .replace(/,"space":\{.*?\}/, "")
     .replace(/,"checksum":\{.*?\}(,"earlierChecksums":\[.*?\]\])?/, "");
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */

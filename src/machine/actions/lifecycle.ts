@@ -56,7 +56,7 @@ export class Attempts {
     private readonly now: number,
     sharedRows: number,
   ) {
-    this.#mayShare = keys.hasRoom && sharedRows < MAX_SHARED;
+    this.#mayShare = keys.hasSpace && sharedRows < MAX_SHARED;
   }
 
   /** Returns the token of the action's new claim. */

@@ -106,7 +106,7 @@ export class Indexer {
     this.#isScheduled = false;
     this.#ranAtMs = env.now();
     const [largest] = all.filter(({ isBuilding, isCheck }) => isBuilding && !isCheck).sort((a, b) => b.bytes - a.bytes);
-    if (largest !== undefined && options.hasRoomForIndexes?.() === false) {
+    if (largest !== undefined && options.hasMemoryForIndexes?.() === false) {
       this.#halt(largest, { key: null, error: "it does not fit in the node's memory" });
     }
     for (let usedMs = 0; usedMs < CATCH_UP_MS && all.some(hasWork) && !options.callGuard?.isOnTrial;) {

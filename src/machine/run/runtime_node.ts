@@ -50,7 +50,7 @@ export interface RuntimeOptions {
    *
    * @internal
    */
-  readonly hasRoomForIndexes?: () => boolean;
+  readonly hasMemoryForIndexes?: () => boolean;
   /**
    * Returns whether a member was last heard with another protocol. The host drops its messages.
    *

@@ -33,7 +33,7 @@ const AHEAD = { items: 32, length: 1000 };
 export class Workspace implements Keys {
   /** The weight of what the call has read and written. */
   weight = 0;
-  hasRoom = false;
+  hasSpace = false;
   dataVersion = 1;
   /** The indexes of `rows`. They must be set before the machine's code runs, because `count` uses them too. */
   indexes: IndexSource | undefined;

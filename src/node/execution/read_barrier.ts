@@ -2,7 +2,7 @@ import type { Poll } from "../membership/polls.ts";
 import type { Requester } from "../replication/pending_updates.ts";
 import { InFlightMap } from "../../common/in_flight_map.ts";
 import { redirection, refuse, respond } from "./replies.ts";
-import { noteLack } from "../status/recent_refusals.ts";
+import { recordExhausted } from "../status/recent_refusals.ts";
 import type { ServingNode } from "./serving_node.ts";
 
 /** A read that waits at the barrier. */
@@ -56,7 +56,7 @@ export class ReadBarrier {
     const { requester } = read;
     if (this.#waiting.has(requester.requestId)) return;
     if (this.#waiting.size >= MAX_READS) {
-      noteLack(node, "reads");
+      recordExhausted(node, "reads");
       const reason = `node ${node.name} has too many reads waiting: try again later, or ask another node`;
       return refuse(node, requester, "busy", reason);
     }

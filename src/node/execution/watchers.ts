@@ -15,7 +15,7 @@ import type { ServingNode } from "./serving_node.ts";
 import { respondToQuery } from "./query_replies.ts";
 import { refuse, respond } from "./replies.ts";
 import { redirectToServingPeer, refuseUntilReceived } from "./availability.ts";
-import { noteLack } from "../status/recent_refusals.ts";
+import { recordExhausted } from "../status/recent_refusals.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
 import type { QueryNews } from "../../machine/run/queries/live_queries.ts";
@@ -131,7 +131,7 @@ export class Watchers {
       (wake) => node.execution.runtime!.queries.live.subscribe(call, { seen, wake }),
       (news) => {
         if (typeof news !== "string") return respondToQuery(node, requester, "local", news);
-        if (news === "no_room") noteLack(node, "watchers");
+        if (news === "over_limit") recordExhausted(node, "watchers");
         refuse(node, requester, "busy", `node ${node.name} cannot watch this query now: read it instead`);
       },
     );
@@ -174,7 +174,7 @@ export class Watchers {
     const { node, node: { env } } = this;
     this.#sweep();
     if (this.size >= MAX_WATCHERS) {
-      noteLack(node, "watchers");
+      recordExhausted(node, "watchers");
       return refuse(node, requester, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
     }
     const cancel = subscribe((result) => {

@@ -5,20 +5,20 @@ import type { ProposedResult } from "../../protocol/requests.ts";
 import { failedStepOf } from "../../protocol/result_text.ts";
 import { jsonBytes, MAX_ACTIVE_SESSION_BYTES, MAX_ACTIVE_SESSIONS, MAX_ANSWER_BYTES } from "../../store/limits.ts";
 import type { SessionResult, Update } from "../../store/operations.ts";
-import { causeOfCode, NO_ROOM, type Refusal } from "../../store/refusals.ts";
+import { causeOfCode, type Refusal, TOO_MANY_CLIENTS } from "../../store/refusals.ts";
 import { truncatedResult } from "../../store/results.ts";
 import { type InstanceChanges, isKeyChange } from "../../store/rows/changes.ts";
 import type { History } from "../../store/rows/history.ts";
 import { instanceOf, revisionOf } from "../../store/steps.ts";
-import type { Lack } from "../replication/room.ts";
+import type { LowResource } from "../replication/space_guard.ts";
 import { refusalForSpace } from "../status/capacity.ts";
-import { noteLack } from "../status/recent_refusals.ts";
+import { recordExhausted } from "../status/recent_refusals.ts";
 import { WRITE_REFUSED } from "../status/findings.ts";
 import type { ServingNode } from "./serving_node.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 export const SESSIONS_FULL =
-  `${NO_ROOM} are at work (the limit is ${MAX_ACTIVE_SESSIONS} sessions, or ${MAX_ACTIVE_SESSION_BYTES} bytes ` +
+  `${TOO_MANY_CLIENTS} are at work (the limit is ${MAX_ACTIVE_SESSIONS} sessions, or ${MAX_ACTIVE_SESSION_BYTES} bytes ` +
   "with their results): open a new session in a few seconds";
 
 /** Truncation limit for a reason that exceeds a datagram. JSON escaping can expand it sixfold. */
@@ -59,7 +59,7 @@ function notChosen(node: ServingNode, update: Update, refusal: SessionResult & R
   const response = { result: "proposed", outcome: "not_chosen", instanceNumber, cause, code } as const;
   if (cause === "no_room") return { ...response, text: reportFullStore(node, refusal) };
   if (code === "sessions_full" || code === "results_full") {
-    noteLack(node, code === "results_full" ? "results" : "sessions");
+    recordExhausted(node, code === "results_full" ? "results" : "sessions");
   }
   const text = jsonBytes(refusal.text) <= MAX_ANSWER_BYTES
     ? refusal.text
@@ -79,10 +79,10 @@ function reportFullStore(node: ServingNode, refusal: Refusal): string {
   const { name, peers, state, membership: { heartbeats } } = node;
   const { store: { bytes, leases: { bytes: leaseBytes } }, quota } = state;
   // Newer refusals may have displaced the details from the session.
-  const lacks = refusal.code === "shortage" ? tryParse(refusal.data ?? "") as Lack[] | null : null;
-  const { text, next } = lacks === null
+  const low = refusal.code === "shortage" ? tryParse(refusal.data ?? "") as LowResource[] | null : null;
+  const { text, next } = low === null
     ? { text: refusal.text, next: adviceFor(refusal, state.hasMachine) }
-    : refusalForSpace(bytes, lacks, peers.filter((peer) => heartbeats.of(peer) === null));
+    : refusalForSpace(bytes, low, peers.filter((peer) => heartbeats.of(peer) === null));
   node.execution.refusals.add({
     code: WRITE_REFUSED,
     text: `node ${name} has refused a write, because ${text}`,

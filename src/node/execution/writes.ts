@@ -12,7 +12,7 @@ import { updateBytes } from "../../store/sizes.ts";
 import { randomId } from "../membership/storage_id.ts";
 import type { TimerName } from "../outbox.ts";
 import { type Requester, SHORT_QUEUE } from "../replication/pending_updates.ts";
-import { noteLack } from "../status/recent_refusals.ts";
+import { recordExhausted } from "../status/recent_refusals.ts";
 import { Administration } from "./administration.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import type { ServingNode } from "./serving_node.ts";
@@ -38,16 +38,16 @@ export class Writes {
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
   open(requester: Requester, isStale = false, renews = false): void {
     const { node } = this;
-    const lack = renews
+    const exhausted = renews
       ? null
-      : !node.replication.idleSessions.hasRoom
+      : !node.replication.idleSessions.hasCapacity
       ? "sessions"
       : node.replication.proposals.isCrowded
       ? "queue"
       : null;
-    if (lack !== null) {
-      noteLack(node, lack);
-      return refuse(node, requester, "busy", lack === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
+    if (exhausted !== null) {
+      recordExhausted(node, exhausted);
+      return refuse(node, requester, "busy", exhausted === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
     }
     const id = randomId(node.env);
     respond(node, requester, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
@@ -76,7 +76,7 @@ export class Writes {
     if (!mayWait && refuseUntilReceived(node, requester)) return;
     const deadlineMs = node.env.now() + timeoutMs;
     if (!proposals.add({ update, bytes, requester, deadlineMs })) {
-      noteLack(node, "queue");
+      recordExhausted(node, "queue");
       // The outcome is unknown, because another node may already have proposed the update.
       return respond(node, requester, unknownOutcome(this.#queueFullReason));
     }

@@ -8,14 +8,14 @@ import type { ClusterTime } from "./cluster_time.ts";
 import type { EntrySize } from "./entry_size.ts";
 import type { IdleSessions } from "./idle_sessions.ts";
 import type { InstanceSkip } from "./instance_skip.ts";
-import type { Room } from "./room.ts";
+import type { SpaceGuard } from "./space_guard.ts";
 
 /** What contributes to an entry. */
 export interface Sources extends Context {
   readonly membership: Context["membership"] & { readonly memberChanges: MemberChanges };
   readonly replication: Context["replication"] & {
     readonly entrySize: EntrySize;
-    readonly room: Room;
+    readonly spaceGuard: SpaceGuard;
     readonly instanceSkip: InstanceSkip;
     readonly idleSessions: IdleSessions;
     readonly time: ClusterTime;
@@ -45,7 +45,7 @@ export class EntryBuilder {
 
   /** Turns the updates of this node's draft into operations, for the state of the current instance. */
   complete({ updates, ...rest }: EntryDraft): Entry {
-    const { state, replication: { proposals, entrySize, idleSessions, room, time }, execution: { runtime } } =
+    const { state, replication: { proposals, entrySize, idleSessions, spaceGuard, time }, execution: { runtime } } =
       this.node;
     const entry: Draft<Entry> = rest;
     if (state.awaitsUpgrade) entry.version = PROTOCOL_VERSION;
@@ -56,7 +56,7 @@ export class EntryBuilder {
     if (now !== null && now > state.now) entry.now = now;
     // Without the time, the updates stay pending, or they would run at the time of the last write.
     const selected = now === null ? [] : proposals.recheck(updates);
-    const selection = room.select(selected, entrySize.maxBytes);
+    const selection = spaceGuard.select(selected, entrySize.maxBytes);
     // Without a machine, no update is a call.
     return runtime?.complete(entry, selection) ?? { ...entry, operations: selection.items as readonly Operation[] };
   }

@@ -36,7 +36,7 @@ export class IdleSessions {
   }
 
   /** Whether the table can take another session, if necessary by evicting an idle one. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const { sessions } = this.node.state;
     return sessions.fullness < 1 || sessions.canForget(this.#idleUpTo());
   }

@@ -13,7 +13,7 @@ import { IdleSessions } from "./idle_sessions.ts";
 import { InstanceSkip } from "./instance_skip.ts";
 import { LINKS_CHANGED } from "./links.ts";
 import { PendingUpdates } from "./pending_updates.ts";
-import { Room, ROOM_CHANGED } from "./room.ts";
+import { SPACE_CHANGED, SpaceGuard } from "./space_guard.ts";
 import { StateChecksums } from "./state_checksums.ts";
 import { SyncSchedule } from "./sync_schedule.ts";
 import { Donor } from "./transfer/donor.ts";
@@ -31,7 +31,7 @@ export class Replication {
   readonly idleSessions: IdleSessions;
   readonly instanceSkip: InstanceSkip;
   readonly time: ClusterTime;
-  readonly room: Room;
+  readonly spaceGuard: SpaceGuard;
   readonly decisions: Decisions;
   readonly stateChecksums: StateChecksums;
   readonly syncSchedule: SyncSchedule;
@@ -42,11 +42,11 @@ export class Replication {
 
   readonly timers: Timers = {
     sync: () => {
-      this.room.measure();
+      this.spaceGuard.measure();
       this.stateChecksums.timePasses();
     },
     fetch: () => this.transfer.askAgain(),
-    [ROOM_CHANGED]: () => this.room.measure(),
+    [SPACE_CHANGED]: () => this.spaceGuard.measure(),
     [LINKS_CHANGED]: () => {
       // An update that is held back causes no prepare, which would show that the majority is gone.
       this.node.expectReplies(this.node.links?.silentPeers ?? []);
@@ -61,7 +61,7 @@ export class Replication {
     this.idleSessions = node.createPiece(IdleSessions, node);
     this.instanceSkip = node.createPiece(InstanceSkip, node);
     this.time = node.createPiece(ClusterTime, node, heartbeats);
-    this.room = node.createPiece(Room, node, heartbeats);
+    this.spaceGuard = node.createPiece(SpaceGuard, node, heartbeats);
     this.decisions = node.createPiece(Decisions, node);
     this.stateChecksums = node.createPiece(StateChecksums, node, heartbeats);
     this.syncSchedule = node.createPiece(SyncSchedule, node, heartbeats);
@@ -72,7 +72,7 @@ export class Replication {
   start(): void {
     this.proposals.forecast = () => new Forecast(this.node.state.store);
     this.idleSessions.review();
-    this.room.measure();
+    this.spaceGuard.measure();
     this.syncSchedule.start();
   }
 
@@ -130,12 +130,12 @@ export class Replication {
 
   /** Call this when the node has moved to a later instance, by an entry or by a snapshot. */
   advanced(): void {
-    this.room.review();
+    this.spaceGuard.review();
     this.transfer.endIfObsolete();
     this.idleSessions.review();
   }
 
   heartbeatFields(): Partial<Hello> {
-    return { ...this.stateChecksums.heartbeatFields(), ...this.room.tell() };
+    return { ...this.stateChecksums.heartbeatFields(), ...this.spaceGuard.tell() };
   }
 }

@@ -1,6 +1,6 @@
 // Estimates the memory and disk space that a store needs, and compares that with what its host has.
 import type { CapacityReport, StoreUsage, TransferReport } from "../../protocol/requests.ts";
-import { type Lack, whoLacks } from "../replication/room.ts";
+import { describeLowResources, type LowResource } from "../replication/space_guard.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
 import { MAX_KEYS } from "../../store/limits.ts";
 import { WORKING_BYTES, WORKING_SHARE } from "./headroom.ts";
@@ -175,7 +175,7 @@ export interface Shortage {
   readonly next: string;
 }
 
-/** Describes what the node lacks. Of memory and heap, only the scarcer one matters. */
+/** Describes what the node low. Of memory and heap, only the scarcer one matters. */
 export function shortagesOf(name: string, capacity: readonly CapacityReport[] = [], usage?: StoreUsage): Shortage[] {
   const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) =>
     Number(b.level === "warning") - Number(a.level === "warning") || a.limitBytes - b.limitBytes
@@ -219,33 +219,33 @@ const REMEDIES = new Map([
 ]);
 
 /** `insteadOfDeleting` replaces the advice to delete keys. */
-function describeLacks(
-  lacks: readonly Lack[],
+function describeWithAdvice(
+  low: readonly LowResource[],
   down: readonly string[],
   insteadOfDeleting: string | null,
 ): { text: string; next: string } {
-  const resources = [...new Set(lacks.map(({ resource }) => resource))];
+  const resources = [...new Set(low.map(({ resource }) => resource))];
   const remedies = resources.map((resource) => REMEDIES.get(resource) ?? `add ${resource}`);
   const advice = insteadOfDeleting === null ? ["delete keys", ...remedies] : [...remedies, insteadOfDeleting];
   if (down.length > 0) advice.push(`start ${down.join(" and ")}`);
-  return { text: whoLacks(lacks), next: advice.join(", or ") };
+  return { text: describeLowResources(low), next: advice.join(", or ") };
 }
 
 /** Describes why the cluster refuses growth, for the log and `doctor`. */
-export function describeLowSpace(lacks: readonly Lack[], isStoreMinor: boolean): { text: string; next: string } {
-  const { text, next } = describeLacks(lacks, [], isStoreMinor ? FIND_USER : null);
+export function describeLowSpace(low: readonly LowResource[], isStoreMinor: boolean): { text: string; next: string } {
+  const { text, next } = describeWithAdvice(low, [], isStoreMinor ? FIND_USER : null);
   return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
 }
 
 /** Explains the refusal of a write. */
 export function refusalForSpace(
   storeBytes: number,
-  lacks: readonly Lack[],
+  low: readonly LowResource[],
   down: readonly string[],
 ): { text: string; next: string } {
   // A node does not know its peers' limits, so it cannot tell how much of their memory the store takes.
-  const isMemory = lacks.every(({ resource }) => resource === "memory" || resource === "heap");
-  const { text, next } = describeLacks(lacks, down, isMemory ? FREE_MEMORY : null);
+  const isMemory = low.every(({ resource }) => resource === "memory" || resource === "heap");
+  const { text, next } = describeWithAdvice(low, down, isMemory ? FREE_MEMORY : null);
   const rounded = storeBytes < 1000 ? "" : ` (${formatBytes(storeBytes)})`;
   return { text: `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}`, next };
 }

@@ -9,7 +9,7 @@ import { historyWeightOf, MIN_HISTORY_BYTES } from "../../store/limits.ts";
 const DISK_PER_BYTE = 4;
 /** The space for a row's revisions, which the size of the store leaves out. */
 const DISK_BYTES_PER_KEY = 20;
-/** Room for the state file, its successor and the segments that are being written, with the largest values. */
+/** SpaceGuard for the state file, its successor and the segments that are being written, with the largest values. */
 export const WORKING_BYTES = 80_000_000;
 /** A small disk sets this fraction aside instead. Its node keeps the state file small. */
 export const WORKING_SHARE = 0.65;

@@ -151,12 +151,15 @@ export class Health {
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals" | "notices"> {
     const transfer = this.node.replication.transfer.report;
     const usage = this.#usage();
-    const { replication: { room }, execution: { runtime } } = this.node;
-    const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
+    const { replication: { spaceGuard }, execution: { runtime } } = this.node;
+    const noRoom = spaceGuard.lowResourcesFor(
+      Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes),
+      LARGE_WRITE_BYTES,
+    );
     const refusals = [...this.node.execution.refusals.list(), ...runtime?.reports.findings(this.#awaitedPeers) ?? []];
-    const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
+    const shortages = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     const notices = runtime?.reports.notices(this.#awaitedPeers) ?? [];
-    return { usage, ...(transfer !== null && { transfer }), ...lacks, ...(notices.length > 0 && { notices }) };
+    return { usage, ...(transfer !== null && { transfer }), ...shortages, ...(notices.length > 0 && { notices }) };
   }
 
   /** The peers whose first heartbeat may still be on its way. */

@@ -30,7 +30,7 @@ export class RecentRefusals {
   }
 }
 
-const LACKS = {
+const EXHAUSTIBLE = {
   sessions: ["client sessions", "find the program that opens a client for each write, and let it reuse one"],
   queue: ["room for waiting updates", "find out who writes so much, or what slows the disks and links"],
   reads: ["room for waiting reads", "find out who reads so much, or spread the clients over more nodes"],
@@ -45,7 +45,7 @@ interface RefusingNode {
 }
 
 /** Records that a node has refused a request because one of its own tables is full. */
-export function noteLack(node: RefusingNode, lack: keyof typeof LACKS): void {
-  const [what, next] = LACKS[lack];
-  node.execution.refusals.add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
+export function recordExhausted(node: RefusingNode, resource: keyof typeof EXHAUSTIBLE): void {
+  const [what, next] = EXHAUSTIBLE[resource];
+  node.execution.refusals.add({ code: `out_of_${resource}`, text: `node ${node.name} has run out of ${what}`, next });
 }

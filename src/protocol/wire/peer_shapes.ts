@@ -107,7 +107,7 @@ const hello = openRecord<Hello>({ memory: name, asks: flag }, {
     indexSource: whole(),
     calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
   }),
-  room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
+  space: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
   progress,
   recalls: openRecord({ memory: name, progress: orNull(progress) }),
   address: text(300),

@@ -32,7 +32,7 @@ import { isFlowMessage } from "../../protocol/chunks.ts";
 import { VERSION } from "../../version.ts";
 import { Timers } from "../../system/platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
-import { noteLack } from "../../node/status/recent_refusals.ts";
+import { recordExhausted } from "../../node/status/recent_refusals.ts";
 import { CapacityMonitor } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
@@ -158,8 +158,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     showsErrors: options.showsErrors === true,
     hasSecret: secretFile !== undefined,
     sizes,
-    measureRoom: () => gauge.room(),
-    hasRoomForIndexes: () => gauge.hasRoomForIndexes(),
+    measureSpace: () => gauge.freeSpace(),
+    hasMemoryForIndexes: () => gauge.hasMemoryForIndexes(),
     hasHeardOtherProtocol: () => withOtherProtocol.size > 0,
     isEmbedded: options.isEmbedded === true,
     ...(callGuard && { callGuard }),
@@ -247,7 +247,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     isMember: (peer) => node.state.members.find(peer) !== undefined,
     disconnected,
   });
-  messenger.transport.onFull = () => noteLack(node, "tcp_connections");
+  messenger.transport.onFull = () => recordExhausted(node, "tcp_connections");
   const tcpWarning = options.withoutTcp ? null : await messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   const observers = { monitor, capacity, gauge, log, credentials: options.credentials };

@@ -24,7 +24,7 @@ export class CapacityMonitor {
   #limits: HostLimits | null = null;
   #probedAtMs = 0;
   /** When growth was last refused; `null` once the end of that has been logged. */
-  #noRoomAtMs: number | null = null;
+  #outOfSpaceAtMs: number | null = null;
   /** When each condition was last seen. */
   readonly #seenAtMs = new Map<string, number>();
 
@@ -52,16 +52,16 @@ export class CapacityMonitor {
     for (const { code, token = "", level, text, next } of findings) {
       const key = `${level} ${code} ${token}`;
       const isNew = code === "no_room"
-        ? this.#noRoomAtMs === null
+        ? this.#outOfSpaceAtMs === null
         : nowMs - (this.#seenAtMs.get(key) ?? -Infinity) > QUIET_MS;
       const change = status.notices?.some((notice) => notice.code === code) ? { change: MACHINE_NOTICE } : {};
       const line = { text: `${text}; ${next}` };
       if (isNew) this.log(level === "warning" ? { kind: "trouble", ...line } : { kind: "notice", ...line, ...change });
       this.#seenAtMs.set(key, nowMs);
     }
-    if (status.noRoom !== undefined) this.#noRoomAtMs = nowMs;
-    else if (this.#noRoomAtMs !== null && nowMs - this.#noRoomAtMs >= SETTLED_MS) {
-      this.#noRoomAtMs = null;
+    if (status.noRoom !== undefined) this.#outOfSpaceAtMs = nowMs;
+    else if (this.#outOfSpaceAtMs !== null && nowMs - this.#outOfSpaceAtMs >= SETTLED_MS) {
+      this.#outOfSpaceAtMs = null;
       this.log({ kind: "notice", text: "the store has room to grow again" });
     }
   }

@@ -119,7 +119,7 @@ export class HostGauge {
   }
 
   /** Returns the scarcest resource, the weight that it still has room for, and any limit on the size of an entry. */
-  room(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
+  freeSpace(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const disk = this.#disk;
     const { weight } = this.state.contents;
@@ -127,7 +127,7 @@ export class HostGauge {
     return { resource, spareWeight, entryBytes: largestEntry(disk, weight, this.segments.deletingBytes()) };
   }
 
-  hasRoomForIndexes(): boolean {
+  hasMemoryForIndexes(): boolean {
     const atMs = performance.now();
     // A build makes much garbage, and so does a discarded index. Only the best sample since its start counts.
     if (this.#build !== null && atMs - this.#build.atMs < BUILD_GAP_MS) {

@@ -2,7 +2,7 @@
 import { FollowingNode } from "../../mod.ts";
 import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
 import type { Input, Outside, Store } from "../../node/ports.ts";
-import { Room } from "../../node/replication/room.ts";
+import { SpaceGuard } from "../../node/replication/space_guard.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Selection } from "../../machine/run/commands/command_runner.ts";
 import type { Update } from "../../store/operations.ts";
@@ -132,7 +132,7 @@ class IgnoresHungDiskHost extends Host {
 }
 
 /** Proposes every update, even if the members report that they have no room for it. */
-class UncheckedRoom extends Room {
+class IgnoresFreeSpace extends SpaceGuard {
   override select(items: readonly Update[], maxBytes: number): Selection {
     return { ...super.select([], maxBytes), items, spaceLimit: null };
   }
@@ -229,7 +229,10 @@ export const DISK_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     name: "grows-until-disks-are-full",
     rule: "a node proposes growth only if a quorum has room for it",
     ruleRef: "A7",
-    ...withChange({ nodeClass: withParts(FollowingNode, { Room: UncheckedRoom }) }, { ...PLAIN, faults: ["disks"] }),
+    ...withChange({ nodeClass: withParts(FollowingNode, { SpaceGuard: IgnoresFreeSpace }) }, {
+      ...PLAIN,
+      faults: ["disks"],
+    }),
     kinds: ["liveness"],
   },
 ]);

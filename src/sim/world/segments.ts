@@ -123,8 +123,8 @@ const PERIOD_MS = 300;
  * Returns the options for the node of a host with a finite disk. It gets its own sizes, because measurements change
  * them.
  */
-export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureRoom"> {
-  return { sizes: { ...host.options.sizes ?? DEFAULT_SIZES }, measureRoom: () => measureDisk(host) };
+export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureSpace"> {
+  return { sizes: { ...host.options.sizes ?? DEFAULT_SIZES }, measureSpace: () => measureDisk(host) };
 }
 
 /**

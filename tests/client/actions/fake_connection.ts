@@ -14,7 +14,12 @@ const LATENCY_MS = 5;
 const WATCH_MS = 50;
 
 export const UNKNOWN: Reply<never> = { outcome: "unknown", reason: "no node answers" };
-export const NO_ROOM: Reply<never> = { outcome: "not_chosen", reason: "full", kind: "unavailable", cause: "no_room" };
+export const STORE_FULL: Reply<never> = {
+  outcome: "not_chosen",
+  reason: "full",
+  kind: "unavailable",
+  cause: "no_room",
+};
 
 /** A handler that runs until its signal aborts, as a `fetch` without a response does. */
 export const untilAborted: Handler = (_, { signal }) =>

@@ -3,7 +3,7 @@ import { Refusal } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { Post } from "../../machine/actions/post.ts";
 import { sleep } from "../../support/until.ts";
-import { NO_ROOM, UNKNOWN, untilAborted, workerTest } from "./fake_connection.ts";
+import { STORE_FULL, UNKNOWN, untilAborted, workerTest } from "./fake_connection.ts";
 
 const record = (text: unknown): unknown => ["record", text];
 
@@ -166,7 +166,7 @@ workerTest(
   "a result keeps its claim in a full store, while other actions finish and fail",
   async (connection) => {
     const { intercept, post } = connection;
-    connection.intercept = (call, run) => /large|refused/.test(call) ? NO_ROOM : run();
+    connection.intercept = (call, run) => /large|refused/.test(call) ? STORE_FULL : run();
     for (const text of ["large", "small", "refused"]) post.order({ text });
     connection.work((text) => text === "refused" ? Promise.reject(new Refusal(text)) : record(text));
     await sleep(25_000);

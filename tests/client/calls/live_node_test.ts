@@ -82,7 +82,7 @@ systemTest("a live query at a slow node does not make the client prefer that nod
 
 systemTest("a live query goes to other nodes if its own has too many watches", () =>
   run(async (site, add) => {
-    site.node("A").server.node.execution.runtime!.queries.live.subscribe = (_, { wake }) => (wake("no_room"), null);
+    site.node("A").server.node.execution.runtime!.queries.live.subscribe = (_, { wake }) => (wake("over_limit"), null);
     using client = await site.client();
     const counts = watch(site, client);
     for (let count = 2; count < 5; count++) {

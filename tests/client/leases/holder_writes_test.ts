@@ -2,9 +2,9 @@ import type { KvWriteOutcome } from "../../../src/client/kv/types.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import { assertEquals } from "../../assert.ts";
 
-/** A holder in a cluster that has no room for any step that `lacksRoom` names. */
+/** A holder in a cluster that has no room for any step that `refusedOp` names. */
 function createHolder() {
-  const cluster = { lacksRoom: "", calls: [] as string[] };
+  const cluster = { refusedOp: "", calls: [] as string[] };
   const chosen = { outcome: "chosen", instanceNumber: 1, result: null, node: "A", revision: 1 } as KvWriteOutcome;
   const full = { outcome: "not_chosen", reason: "", node: "A", cause: "no_room" } as const;
   const unexpected = () => Promise.reject(new Error("a holder knows the revision of its own write"));
@@ -14,7 +14,7 @@ function createHolder() {
       get: unexpected,
       txn(steps) {
         cluster.calls.push(steps.map((step) => step.op === "set" && step.lease ? "attach" : step.op).join());
-        return Promise.resolve(steps.some(({ op }) => op === cluster.lacksRoom) ? full : chosen);
+        return Promise.resolve(steps.some(({ op }) => op === cluster.refusedOp) ? full : chosen);
       },
     },
   });
@@ -28,9 +28,9 @@ Deno.test("a job's probe keeps its condition on the value", async () => {
 });
 
 Deno.test("a claim that cannot publish its ttl fails, and writes nothing else", async () => {
-  for (const [lacksRoom, ttlMs, call] of [["grant", 60_000, "grant,attach"], ["set", 10_000, "set"]] as const) {
+  for (const [refusedOp, ttlMs, call] of [["grant", 60_000, "grant,attach"], ["set", 10_000, "set"]] as const) {
     const { cluster, writes } = createHolder();
-    cluster.lacksRoom = lacksRoom;
+    cluster.refusedOp = refusedOp;
     const { outcome } = await writes.propose("me", { expect: null, claim: { ttlMs } });
     assertEquals([outcome, cluster.calls], ["not_chosen", [call]]);
   }
@@ -39,7 +39,7 @@ Deno.test("a claim that cannot publish its ttl fails, and writes nothing else", 
 Deno.test("a holder keeps its key lease if a full table refuses to renew it", async () => {
   const { cluster, writes } = createHolder();
   const claim = { ttlMs: 60_000 };
-  cluster.lacksRoom = "renew";
+  cluster.refusedOp = "renew";
   await writes.propose("me", { expect: null, claim });
   const { outcome } = await writes.propose("me", { expectInstance: 1, claim });
   assertEquals([outcome, cluster.calls], ["chosen", ["grant,attach", "renew,attach", "attach"]]);

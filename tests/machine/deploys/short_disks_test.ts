@@ -10,7 +10,7 @@ Deno.test("a switch that does not fit the disks names the nodes that are short o
   cluster.command("fill", 5);
   const data = each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) }));
   cluster.Machine = machine({ ...CENTS, versions: { 2: { data, calls: {} } } });
-  cluster.restart(NAMES, { measureRoom: () => ({ resource: "disk", spareWeight: 0 }) });
+  cluster.restart(NAMES, { measureSpace: () => ({ resource: "disk", spareWeight: 0 }) });
   const { text, advice } = await observe(cluster);
   assertStringIncludes(text, "the switch to version 2 waits for room (nodes A, B, C are short of disk space)");
   assertStringIncludes(advice, "delete keys, or give the nodes what they lack");

@@ -209,7 +209,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = before(boardWith({ keyOf: (column) => taking(10)(column).padEnd(1000, "x") }));
     const indexBytes = () => cluster.node("A").execution.health.size.usage!.indexBytes ?? 0;
     let limit = 2000;
-    cluster.restart(["A"], { hasRoomForIndexes: () => indexBytes() < limit });
+    cluster.restart(["A"], { hasMemoryForIndexes: () => indexBytes() < limit });
     await assertSeen(cluster, "BC ready, status fails: index_failed", "does not fit", "more memory");
     assertOnlyOneIndexFails(cluster, "A");
     assert(indexBytes() < 1000);

@@ -1,6 +1,6 @@
 import { FollowingNode } from "../../../src/mod.ts";
 import type { Input } from "../../../src/node/ports.ts";
-import { ROOM_CHANGED } from "../../../src/node/replication/room.ts";
+import { SPACE_CHANGED } from "../../../src/node/replication/space_guard.ts";
 import type { FileSystem } from "../../../src/system/storage/atomic_file.ts";
 import { REAL_HOST } from "../../../src/system/storage/state_store.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -18,7 +18,7 @@ systemTest("a node that releases its disk reserve logs that, and measures its fr
   };
   class ObservedNode extends FollowingNode {
     override step(input: Input): void {
-      hasMeasured ||= input.kind === "timer" && input.name === ROOM_CHANGED;
+      hasMeasured ||= input.kind === "timer" && input.name === SPACE_CHANGED;
       super.step(input);
     }
   }

@@ -145,7 +145,7 @@ systemTest("HTTP serves the live queries of a state machine", async (t) => {
       await book("Gus");
       assertEquals((await next).value, "Gus");
       for (const node of nodes) {
-        node.execution.runtime!.queries.live.subscribe = (_, { wake }) => (wake("no_room"), null);
+        node.execution.runtime!.queries.live.subscribe = (_, { wake }) => (wake("over_limit"), null);
       }
       await book("Hal");
       assertEquals((await answers.next()).value, "Hal");

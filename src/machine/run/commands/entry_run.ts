@@ -169,7 +169,7 @@ export class EntryRun {
     let next: Next = "continue";
     // The client sends the rest of a cut batch again, and its later batches must not overtake that.
     for (const command of this.parts.cutSeries.has(call.series) ? [] : commands) {
-      const output = speculation.hasRoom ? speculation.keptOutput(command) ?? this.#callInBatch(command) : null;
+      const output = speculation.hasSpace ? speculation.keptOutput(command) ?? this.#callInBatch(command) : null;
       if (output === null) break;
       const bytes = outputBytes(output);
       next = this.#advance(command, output, bytes);
@@ -220,7 +220,7 @@ export class EntryRun {
    */
   #runAddedTimers(report: SingleCall, reported: Output, reportedBytes: number): Next {
     const timers = this.job.source.dueAfter(report, reported);
-    if (timers.length === 0 || !this.#speculation.hasRoom) return "continue";
+    if (timers.length === 0 || !this.#speculation.hasSpace) return "continue";
     this.#announce(timers);
     // The commit must fit in a message, and the timers' share of it in the entry.
     let freeBytes = Math.min(MAX_GROWN_ENTRY_BYTES - reportedBytes, this.job.maxBytes - this.#bytes + reportedBytes);
@@ -232,7 +232,9 @@ export class EntryRun {
       const growth = growthBy([timer, output]);
       const overwrites = output.writes.some(([key]) => written.has(key));
       freeBytes -= growth;
-      if (output.failure !== undefined || overwrites || freeBytes < 0 || next === "end" || !this.#speculation.hasRoom) {
+      if (
+        output.failure !== undefined || overwrites || freeBytes < 0 || next === "end" || !this.#speculation.hasSpace
+      ) {
         // As a commit of its own, the timer can fail or wait for space without the command. It also has its own
         // revision, so watches and archives get the value that it overwrites.
         this.#fold();

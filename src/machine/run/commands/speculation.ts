@@ -35,7 +35,7 @@ export interface Outlook {
   readonly pageLimits: () => PageLimits;
 }
 
-/** What `hasRoom` leaves free. It covers a shared claim, and the revisions of each row, which outputs lack. */
+/** What `hasSpace` leaves free. It covers a shared claim, and the revisions of each row, which outputs lack. */
 const SPARE = { bytes: 5000, bytesPerRow: 100, keys: 1000 };
 /** The weight of a read is divided by this before it counts towards a full instance, because reads are cheaper. */
 const READS_PER_CHANGE = 10;
@@ -69,7 +69,7 @@ export class Speculation {
   }
 
   /** Whether the store is sure to take the writes so far, and a few more. */
-  get hasRoom(): boolean {
+  get hasSpace(): boolean {
     const { size } = this.#rows;
     return this.#freeBytes >= SPARE.bytes + size * SPARE.bytesPerRow &&
       this.node.state.store.rows.size + size + SPARE.keys <= MAX_KEYS;
@@ -105,7 +105,7 @@ export class Speculation {
   run(call: SingleCall, place: CommandPlace, elapsedMs: () => number): Output {
     this.#assertVersion(call);
     const keys = new Workspace(this.#rows, true).prepare(this.#indexes, this.#version);
-    keys.hasRoom = this.hasRoom;
+    keys.hasSpace = this.hasSpace;
     if (call.kind === "maintenance") this.#limitPage(keys, call, elapsedMs);
     // A migration or a retry may have changed the timer since it was picked.
     const text = call.kind === "timer" ? this.#rows.get(call.key)![1] : call.text;

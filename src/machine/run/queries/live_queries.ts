@@ -22,12 +22,12 @@ export const MAX_LIVE_WEIGHT = 32_000_000;
 const READ_WEIGHT = 250;
 
 /**
- * What wakes a watcher. With `no_room`, this node cannot hold the live query, and with `unsure`, it cannot tell which
+ * What wakes a watcher. With `over_limit`, this node cannot hold the live query, and with `unsure`, it cannot tell which
  * answer is right. In both cases, the client must get the answer with an ordinary read.
  *
  * @internal
  */
-export type QueryNews = QueryRun | "no_room" | "unsure";
+export type QueryNews = QueryRun | "over_limit" | "unsure";
 
 interface QueryWatcher {
   readonly seen: SeenAnswer;
@@ -76,7 +76,7 @@ export class LiveQueries {
     if (query !== null) query.usedAtMs = this.node.env.now();
     const news = query && this.#newsFor(query, watcher);
     if (query === null || news !== null) {
-      watcher.wake(news ?? "no_room");
+      watcher.wake(news ?? "over_limit");
       return null;
     }
     query.watchers.add(watcher);
@@ -196,7 +196,7 @@ export class LiveQueries {
     query.usedAtMs = this.node.env.now();
   }
 
-  #forget(query: LiveQuery, news: QueryNews = "no_room"): void {
+  #forget(query: LiveQuery, news: QueryNews = "over_limit"): void {
     for (const watcher of query.watchers) this.#wake(query, watcher, news);
     this.#index.remove(query);
     this.#weigh(query, 0);

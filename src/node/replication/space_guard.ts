@@ -10,7 +10,7 @@ import type { Heartbeats } from "../membership/heartbeats.ts";
 import { Growth } from "./growth.ts";
 
 /** The timer input by which a host asks for a measurement. */
-export const ROOM_CHANGED = "room";
+export const SPACE_CHANGED = "space";
 
 /** The ceiling of a host that knows none of its limits. */
 const UNLIMITED = 2 ** 40;
@@ -35,22 +35,22 @@ const SMALL_UPDATE_BYTES = 16_000;
 const MAX_WEIGHT_PER_BYTE = 5;
 
 /** A member that is short of a resource. */
-export type Lack = Readonly<{ name: string; resource: string }>;
+export type LowResource = Readonly<{ name: string; resource: string }>;
 
 /** Says which nodes are short of what. */
-export function whoLacks(lacks: readonly Lack[]): string {
-  return Array.from(Map.groupBy(lacks, ({ resource }) => resource), ([resource, group]) => {
+export function describeLowResources(low: readonly LowResource[]): string {
+  return Array.from(Map.groupBy(low, ({ resource }) => resource), ([resource, group]) => {
     const names = group.map(({ name }) => name).join(", ");
     const who = group.length === 1 ? `node ${names} is` : `nodes ${names} are`;
     return `${who} short of ${resource === "disk" ? "disk space" : resource}`;
   }).join(" and ");
 }
 
-function refusalFor(lacks: readonly Lack[]): Refusal {
-  return { code: "shortage", text: whoLacks(lacks), data: JSON.stringify(lacks) };
+function refusalFor(low: readonly LowResource[]): Refusal {
+  return { code: "shortage", text: describeLowResources(low), data: JSON.stringify(low) };
 }
 
-type Report = NonNullable<Hello["room"]>;
+type Report = NonNullable<Hello["space"]>;
 
 /**
  * Refuses writes that no quorum has room for.
@@ -61,7 +61,7 @@ type Report = NonNullable<Hello["room"]>;
  *
  * @internal
  */
-export class Room {
+export class SpaceGuard {
   #own: Report | null = null;
   /**
    * The weight in the last immediate report. Comparing with the last measurement instead would miss growth in small
@@ -84,20 +84,22 @@ export class Room {
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** Returns the heartbeat field. */
-  tell(): Pick<Hello, "room"> {
-    return this.#own === null ? {} : { room: this.#own };
+  tell(): Pick<Hello, "space"> {
+    return this.#own === null ? {} : { space: this.#own };
   }
 
   /** Measures the host's room, and reports a large change to the peers. Call it at startup and periodically. */
   measure(): void {
     const { options, state: { contents }, sizes } = this.node;
-    if (options.measureRoom === undefined) return;
+    if (options.measureSpace === undefined) return;
     const weight = contents.weight;
     const before = this.#own;
-    const { resource, spareWeight, entryBytes } = options.measureRoom();
+    const { resource, spareWeight, entryBytes } = options.measureSpace();
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
     this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
-    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = this.#commandLimit = this.#resultLimit = Infinity;
+    if (this.lowResourcesFor(SMALL_WEIGHT).length === 0) {
+      this.#reserveFrom = this.#commandLimit = this.#resultLimit = Infinity;
+    }
     if (before === null) return void (this.#sentWeight = weight);
     const hasMoved = Math.abs(weight - this.#sentWeight) >= REPORT_STEP * sizes.segment;
     if (hasMoved) this.#sentWeight = weight;
@@ -114,25 +116,25 @@ export class Room {
 
   /**
    * Returns the members that have no room for this growth in weight, or for an entry of this size. It is empty if a
-   * quorum has room.
+   * quorum has space.
    */
-  lacksFor(growth: number, entryBytes = 0): Lack[] {
+  lowResourcesFor(growth: number, entryBytes = 0): LowResource[] {
     const { name: self, state: { contents, members }, sizes } = this.node;
     if (this.#own === null) return [];
     const { weight } = contents;
-    const lacks: Lack[] = [];
-    let roomy = 0;
+    const low: LowResource[] = [];
+    let withSpace = 0;
     for (const name of members.names) {
-      const hello: Partial<Hello> | null = name === self ? { room: this.#own } : this.heartbeats.of(name);
+      const hello: Partial<Hello> | null = name === self ? { space: this.#own } : this.heartbeats.of(name);
       const isFirst = hello?.stampMs !== undefined && hello.echoMs === undefined;
       if (hello === null || isFirst) continue;
       // A host that does not measure its room has no known limit.
-      if (hello.room === undefined) return [];
-      if (growth > 0 && weight + growth > hello.room.ceiling) lacks.push({ name, resource: hello.room.resource });
-      else if (entryBytes > (hello.room.entryBytes ?? Infinity)) lacks.push({ name, resource: "disk" });
-      else if (weight - hello.room.weight <= MAX_LAG * sizes.segment) roomy++;
+      if (hello.space === undefined) return [];
+      if (growth > 0 && weight + growth > hello.space.ceiling) low.push({ name, resource: hello.space.resource });
+      else if (entryBytes > (hello.space.entryBytes ?? Infinity)) low.push({ name, resource: "disk" });
+      else if (weight - hello.space.weight <= MAX_LAG * sizes.segment) withSpace++;
     }
-    return roomy >= members.quorumSize ? [] : lacks;
+    return withSpace >= members.quorumSize ? [] : low;
   }
 
   /**
@@ -141,19 +143,19 @@ export class Room {
    */
   select(updates: readonly Update[], maxBytes: number): Selection {
     const { state: { contents, hasMachine }, replication: { proposals: { bytes } } } = this.node;
-    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(bytes, 1), bytes);
+    const near = this.lowResourcesFor(MAX_WEIGHT_PER_BYTE * Math.max(bytes, 1), bytes);
     const refusalToSave = this.#refusalToSave;
     if (near.length === 0) return { items: updates, maxBytes, spaceLimit: null, refusalToSave };
     const items = this.#screen(updates, near);
-    const lacks = hasMachine ? this.lacksFor(1) : [];
-    if (lacks.length === 0) return { items, maxBytes, spaceLimit: null, refusalToSave };
+    const low = hasMachine ? this.lowResourcesFor(1) : [];
+    if (low.length === 0) return { items, maxBytes, spaceLimit: null, refusalToSave };
     this.#commandLimit = Math.min(this.#commandLimit, contents.rows.bytes + COMMAND_RESERVE_BYTES);
     this.#resultLimit = Math.min(this.#resultLimit, contents.leases.bytes + 3 * MAX_MACHINE_RESULT_BYTES);
-    const spaceLimit = { refusal: refusalFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
+    const spaceLimit = { refusal: refusalFor(low), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
     return { items, maxBytes, spaceLimit, refusalToSave };
   }
 
-  #screen(updates: readonly Update[], near: readonly Lack[]): Item[] {
+  #screen(updates: readonly Update[], near: readonly LowResource[]): Item[] {
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
     const growths = [...scales].map((isMemory) => new Growth(this.node.state.contents, isMemory));
     let added = 0;
@@ -163,10 +165,10 @@ export class Room {
         b.weight - a.weight
       )[0]!;
       const bytes = largeBytes(update);
-      const lacks = this.lacksFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
+      const low = this.lowResourcesFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
       const isSmall = bytes === 0 && wholeWeight <= SMALL_WEIGHT && !addsKeys;
-      const fits = lacks.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
-      if (!fits) return { kind: "rejection", session: update.session, refusal: refusalFor(lacks) };
+      const fits = low.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
+      if (!fits) return { kind: "rejection", session: update.session, refusal: refusalFor(low) };
       added += Math.max(weight, 0);
       saved += bytes;
       return update;
@@ -174,8 +176,8 @@ export class Room {
   }
 
   readonly #refusalToSave = (bytes: number): Refusal | null => {
-    const lacks = bytes > SMALL_UPDATE_BYTES ? this.lacksFor(0, bytes) : [];
-    return lacks.length === 0 ? null : refusalFor(lacks);
+    const low = bytes > SMALL_UPDATE_BYTES ? this.lowResourcesFor(0, bytes) : [];
+    return low.length === 0 ? null : refusalFor(low);
   };
 
   #fitsReserve(growth: number): boolean {

@@ -1,6 +1,6 @@
 // The refusal of growth, with injected measurements.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import { ROOM_CHANGED } from "../../../src/node/replication/room.ts";
+import { SPACE_CHANGED } from "../../../src/node/replication/space_guard.ts";
 import { ELECTION_FLAGS } from "../../../src/store/rows/row.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
@@ -18,7 +18,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
       cluster.start(
         name,
         name in ceilings
-          ? { measureRoom: () => ({ resource, spareWeight: ceilings[name]! - weight(), ...limits }) }
+          ? { measureSpace: () => ({ resource, spareWeight: ceilings[name]! - weight(), ...limits }) }
           : {},
       );
     }
@@ -51,12 +51,12 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     const { cluster, write } = start({ A: 1e9, B: 1e9, C: 1e9 });
     const step = 2 * cluster.node("A").sizes.segment;
     // A periodic heartbeat would report it too, so all of this happens between two.
-    const reported = () => cluster.node("B").membership.heartbeats.of("A")!.room!.weight;
+    const reported = () => cluster.node("B").membership.heartbeats.of("A")!.space!.weight;
     const before = cluster.node("B").membership.heartbeats.of("A");
     cluster.runUntil(() => cluster.node("B").membership.heartbeats.of("A") !== before);
     for (let count = 0; count < 12; count++) {
       write(set(`k${count}`, "x".repeat(step / 10)));
-      cluster.fire("A", ROOM_CHANGED);
+      cluster.fire("A", SPACE_CHANGED);
     }
     cluster.run(10);
     assert(reported() >= step, `${reported()}`);
@@ -115,7 +115,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
 
   Deno.test(`${nodeClass.name}: the first heartbeat of a restarted member does not end the refusal`, () => {
     const { cluster } = start({ A: 0, B: 0, C: 0 });
-    const { room: _room, echoMs: _echoMs, ...first } = cluster.node("C").membership.heartbeats.helloTo("A");
+    const { space: _space, echoMs: _echoMs, ...first } = cluster.node("C").membership.heartbeats.helloTo("A");
     cluster.node("A").membership.heartbeats.receive("C", first);
     assertEquals(cluster.node("A").execution.health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
   });
