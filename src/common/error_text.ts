@@ -33,9 +33,9 @@ function ownReason(error: unknown): string {
   // An instance of a class is not serialized, because that of an HTTP client may hold the request's credentials.
   const details = type === "Object" ? [attempt(() => JSON.stringify(error))] : [];
   const reasons = [read("message"), ...details, read("code"), read("status"), type];
-  const isTelling = (reason: unknown): boolean =>
+  const isInformative = (reason: unknown): boolean =>
     typeof reason === "number" || (typeof reason === "string" && !["", "{}", "Object", "Error"].includes(reason));
-  return String(reasons.find(isTelling) ?? "");
+  return String(reasons.find(isInformative) ?? "");
 }
 
 /** Returns `undefined` if the application's code throws, as a getter may. */

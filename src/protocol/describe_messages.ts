@@ -158,7 +158,7 @@ export function describeValue(value: string | null): string {
     : `${JSON.stringify(value.slice(0, MAX_VALUE_LENGTH))}...`;
 }
 
-/** A head has only a digest of its keys. */
+/** A summary has only a digest of its keys. */
 function describeSnapshot({ snapshot: { digest, machine }, slice, lease }: SnapshotMessage): string {
   const parts = [digest === undefined ? describeMachine(machine) : `${counted(digest.keys, "key")} in all`];
   if (digest !== undefined && slice !== undefined) parts.push(describeSlice(slice));

@@ -263,7 +263,7 @@ export class Store {
     return this.#revisions.leasesRevision;
   }
 
-  /** Returns the state besides the rows; `undefined` while there is none. A head leaves the leases out too. */
+  /** Returns the state besides the rows; `undefined` while there is none. A summary leaves the leases out too. */
   save(isSummary = false): StoreState | undefined {
     const { leasesRevision, deletions, floor } = this.#revisions;
     const { commandBytes } = this;

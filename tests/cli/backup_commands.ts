@@ -1,5 +1,5 @@
 // Runs `backup`, `restore` and `recover` against servers in this process, and inspects their files.
-import { withContents } from "../../src/node/log/change_log.ts";
+import { loadRows } from "../../src/node/log/change_log.ts";
 import type { Contents } from "../../src/store/rows/contents.ts";
 import { MISSING, type Summary } from "../../src/store/snapshot.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
@@ -33,7 +33,7 @@ export async function backupOf(servers: Servers) {
 }
 
 export function keysIn(path: string): number {
-  const { snapshot } = withContents(readState(path)!.state, new SegmentStore(path));
+  const { snapshot } = loadRows(readState(path)!.state, new SegmentStore(path));
   return ((snapshot as Summary)[MISSING] as Contents).rows.size;
 }
 

@@ -1,6 +1,6 @@
 // Beside each recorded state directory or backup `NAME`, `NAME.expected.json` has what a real release made of it. For
 // the recordings that existed then, the last release that could run them all did so on every majority of their files.
-import { withContents } from "../../src/node/log/change_log.ts";
+import { loadRows } from "../../src/node/log/change_log.ts";
 import { MISSING, type Summary } from "../../src/store/snapshot.ts";
 import type { StoredLease } from "../../src/store/rows/changes.ts";
 import type { Contents } from "../../src/store/rows/contents.ts";
@@ -29,7 +29,7 @@ export function expectedOf<T = Expected>(recording: string): T {
 
 /** Returns the rows and leases in a state file, without its vote. */
 export function storedIn(path: string): Stored {
-  const { snapshot } = withContents(readState(path)!.state, new SegmentStore(path));
+  const { snapshot } = loadRows(readState(path)!.state, new SegmentStore(path));
   const { rows, leases } = (snapshot as Summary)[MISSING] as Contents;
   return { rows: rows.list, leases: leases.list };
 }

@@ -10,8 +10,8 @@ Deno.test("a node restores the keys that a host with another copy of the library
   state.apply(entryOf({ key: "k", value: "v", session: [0, "s", 1] }), 2);
   const loaded = new Contents();
   loaded.rows.load(state.contents.rows.list);
-  const head = { ...state.summary(), [MISSING]: loaded };
+  const summary = { ...state.summary(), [MISSING]: loaded };
   const restarted = new Replica().state;
-  restarted.restore(head);
+  restarted.restore(summary);
   assertEquals(restarted.store.read("k"), "v");
 });

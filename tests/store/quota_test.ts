@@ -35,7 +35,7 @@ class Replica {
 
 const set = (key: string, value: string, more = {}): Step => ({ op: "set", key, value, ...more });
 
-Deno.test("the head of a state has a digest in place of the keys, and cannot be restored alone", () => {
+Deno.test("the summary of a state has a digest in place of the keys, and cannot be restored alone", () => {
   const replica = new Replica();
   replica.txn([set("b", "1"), set("a", "2")]);
   assertEquals([replica.state.summary().machine, replica.state.summary().digest?.keys], [[], 2]);

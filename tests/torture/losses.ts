@@ -1,5 +1,5 @@
 // Decides which disk losses the cluster must tolerate: the simulator's rule, applied to real state files.
-import { withContents } from "../../src/node/log/change_log.ts";
+import { loadRows } from "../../src/node/log/change_log.ts";
 import { decodeState, type NodeState, StateDamage } from "../../src/node/node_state.ts";
 import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { newestText } from "../../src/system/storage/state_slots.ts";
@@ -20,7 +20,7 @@ export function stateOf(cluster: Cluster, name: string): NodeState | null {
 export function wholeStateOf(cluster: Cluster, name: string): NodeState {
   for (let attempt = 1;; attempt++) {
     try {
-      return withContents(stateOf(cluster, name)!, new SegmentStore(cluster.stateFile(name)));
+      return loadRows(stateOf(cluster, name)!, new SegmentStore(cluster.stateFile(name)));
     } catch (error) {
       // The node may have deleted a segment meanwhile.
       if (!(error instanceof StateDamage) || attempt === 3) throw error;

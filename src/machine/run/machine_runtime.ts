@@ -146,7 +146,7 @@ export class MachineRuntime {
       machine: name,
       idempotencyTtlMs,
       ...(runtime !== DENO && { runtime }),
-      ...this.#maintenance.tell(),
+      ...this.#maintenance.heartbeatFields(),
       ...this.rollout.heartbeatFields(known),
       ...this.routing.heartbeatFields(known),
     };

@@ -39,7 +39,7 @@ export class Maintenance {
 
   constructor(private readonly node: MachineNode) {}
 
-  tell(): Pick<Hello, "recurring"> {
+  heartbeatFields(): Pick<Hello, "recurring"> {
     const { recurring } = this.node.state.program;
     return recurring.length > 0 ? { recurring: fnv1a(JSON.stringify(recurring)) } : {};
   }
@@ -86,7 +86,7 @@ export class Maintenance {
    * would keep undoing each other's recurrences.
    */
   get #isDeclaredByQuorum(): boolean {
-    const { recurring } = this.tell();
+    const { recurring } = this.heartbeatFields();
     return this.node.state.members.hasQuorum((name) => {
       const hello = this.node.membership.heartbeats.of(name);
       return name === this.node.name || (hello !== null && hello.recurring === recurring);

@@ -182,7 +182,7 @@ export class TimeLimit {
     const overlong = { id, name, text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
-    tellPeers(this.node, { type: "overlong", instanceNumber: this.node.instanceNumber, overlong });
+    sendToPeers(this.node, { type: "overlong", instanceNumber: this.node.instanceNumber, overlong });
     // A short pause of the process, or a pause of the whole VM, looks like a slow call, and a timer has no client that
     // would retry it. The timer is therefore deferred for one more try. Running it again at once would outlast its
     // reservation, and the peers would start it too.
@@ -220,6 +220,6 @@ function titleOf(call: Call): string {
 }
 
 /** Broadcasts news about a call. */
-export function tellPeers(node: RuntimeNode, message: SlowRunMessage | OverlongMessage): void {
+export function sendToPeers(node: RuntimeNode, message: SlowRunMessage | OverlongMessage): void {
   for (const peer of node.peers) node.out.send(peer, message);
 }

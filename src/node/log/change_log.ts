@@ -255,7 +255,7 @@ export class ChangeLog implements Store {
 }
 
 /** Returns a saved state with its keys, without changing any file. Throws `StateDamage`. */
-export function withContents(saved: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
+export function loadRows(saved: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
   const log = logOf(saved);
   return log === undefined ? saved : readInto(new Sweep(new Contents(), log.generation, DEFAULT_SIZES), saved, files);
 }

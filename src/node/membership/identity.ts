@@ -84,7 +84,7 @@ export class Identity {
       // A peer that is not a member would never learn of the conflict.
       if (isPeriodic && !node.peers.includes(from)) node.out.send(from, this.reply());
       if (isPeriodic || type === "conflict") {
-        this.succession.hearForeign(from, theirs, message);
+        this.succession.receiveForeign(from, theirs, message);
         this.#record(from, theirs, type === "hello" ? message.hello : undefined);
       }
       node.out.drop(`${type}: of a cluster with another ID`);

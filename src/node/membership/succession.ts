@@ -56,7 +56,7 @@ export class Succession {
   }
 
   /** Handles a message from a node of another cluster. */
-  hearForeign(from: string, clusterId: string, message: SyncMessage | HelloMessage | ConflictMessage): void {
+  receiveForeign(from: string, clusterId: string, message: SyncMessage | HelloMessage | ConflictMessage): void {
     const recoveredAt = instanceOf(this.predecessors, clusterId);
     if (message.type !== "conflict") {
       const hasAccepted = message.type === "hello" && !!message.hello.progress?.acceptedId;

@@ -136,6 +136,6 @@ export class Replication {
   }
 
   heartbeatFields(): Partial<Hello> {
-    return { ...this.stateChecksums.heartbeatFields(), ...this.spaceGuard.tell() };
+    return { ...this.stateChecksums.heartbeatFields(), ...this.spaceGuard.heartbeatFields() };
   }
 }

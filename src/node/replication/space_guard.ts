@@ -84,7 +84,7 @@ export class SpaceGuard {
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** Returns the heartbeat field. */
-  tell(): Pick<Hello, "space"> {
+  heartbeatFields(): Pick<Hello, "space"> {
     return this.#own === null ? {} : { space: this.#own };
   }
 

@@ -58,7 +58,7 @@ const snapshot = recordOf<Snapshot>("keep", {
   clusterId: name,
   runs: replicatedRecord({ name: text(100), version: whole(1) }),
 });
-const wholeOrHead: Shape<Snapshot> = (json) => {
+const wholeOrSummary: Shape<Snapshot> = (json) => {
   const { digest, clusterId } = Object(json);
   return snapshot(json) ?? (digest === undefined || clusterId !== undefined ? null : ".digest needs a cluster ID");
 };
@@ -151,7 +151,7 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
     { has: listOf(streamId, MAX_NAMED) },
   ],
   slice: [{ ...instance, slice, size: digest }],
-  snapshot: [{ ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
+  snapshot: [{ ...instance, snapshot: wholeOrSummary, lease: leaseView, answers: orNull(name) }, {
     hasVote: flag,
     slice,
   }],

@@ -78,9 +78,9 @@ class MasterFromSnapshotLease extends Lease {
     super.begin(storageId, nowMs, savedWindowMs);
   }
 
-  override hear(view: LeaseView, nowMs: number): void {
+  override adoptView(view: LeaseView, nowMs: number): void {
     const waits = this.waitMs(nowMs) > 0;
-    super.hear(view, nowMs);
+    super.adoptView(view, nowMs);
     if (!waits || typeof view !== "object" || view.memory !== this.#storageId || this.isMaster(nowMs)) return;
     this.restore({ ...this.save(), masterUntilMs: nowMs + this.masterWindowMs, renewFromMs: nowMs });
   }
@@ -123,7 +123,7 @@ class NoWaitBeforeFirstVoteNode extends MasterNode {
 /** Believes what a snapshot says about the lease, however old it is. */
 class StaleLeaseViewNode extends MasterNode {
   override catchUp(from: string, message: SnapshotMessage): void {
-    if (message.instanceNumber < this.instanceNumber) this.lease.hear(message.lease, this.env.now());
+    if (message.instanceNumber < this.instanceNumber) this.lease.adoptView(message.lease, this.env.now());
     super.catchUp(from, message);
   }
 }

@@ -1,6 +1,6 @@
 // Lets simulated hosts keep a change log, with thresholds so small that a few writes fill segments and need transfers.
 import type { Random } from "../../machine/define/random.ts";
-import { withContents } from "../../node/log/change_log.ts";
+import { loadRows } from "../../node/log/change_log.ts";
 import type { SegmentFiles } from "../../node/log/segment.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
@@ -80,7 +80,7 @@ export function wholeStateOf(node: ReplicatedValue): NodeState {
 /** Returns a saved state with the keys from its change log. */
 export function wholeSavedState(saved: NodeState, files: SegmentFiles): NodeState {
   if (saved.log === undefined) return saved;
-  const state = withContents(saved, files);
+  const state = loadRows(saved, files);
   const { digest: _, [MISSING]: missing, ...summary } = state.snapshot as Summary;
   const { rows, leases } = missing as Contents;
   const store = summary.store && { store: { ...summary.store, leases: leases.list } };

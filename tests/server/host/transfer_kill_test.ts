@@ -2,7 +2,7 @@
 import type { StatusResult } from "../../../src/client/client.ts";
 import { dirname } from "../../../src/system/platform/paths.ts";
 import { segmentNames } from "../../../src/node/log/segment.ts";
-import { withContents } from "../../../src/node/log/change_log.ts";
+import { loadRows } from "../../../src/node/log/change_log.ts";
 import { readState } from "../../../src/system/storage/saved_state.ts";
 import { segmentDirectory, SegmentStore } from "../../../src/system/storage/segment_files.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -50,7 +50,7 @@ longTest("a transfer survives kill -9 of its receiver and of its sender, and lea
     await cluster.kill(["C"]);
     const { state } = readState(path)!;
     if (state.snapshot.digest?.keys !== 0) {
-      assertEquals(withContents(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS, "a part was saved");
+      assertEquals(loadRows(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS, "a part was saved");
       return false;
     }
     // The next transfer would overwrite segments with the usual names.
@@ -74,7 +74,7 @@ longTest("a transfer survives kill -9 of its receiver and of its sender, and lea
   });
   await cluster.kill(["C"], "SIGTERM");
   const { state } = readState(path)!;
-  assertEquals(withContents(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS);
+  assertEquals(loadRows(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS);
   assertEquals(files(), segmentNames(state.log!).map((name) => `${name}.json`));
   assert(state.log!.next > 1);
 });

@@ -25,7 +25,7 @@ import { looksBuiltIn } from "../built_ins.ts";
 import { callOf } from "../call.ts";
 import type { MachineNode } from "../runtime_node.ts";
 import type { Scheduler } from "../scheduler.ts";
-import { SLOW_MS, tellPeers, type TimeLimit } from "../time_limit.ts";
+import { sendToPeers, SLOW_MS, type TimeLimit } from "../time_limit.ts";
 import { Commits, refusalOfWrite, type SpaceLimit } from "./commits.ts";
 import { EntryOrder } from "./entry_order.ts";
 import { type CommandSource, type Done, EntryRun, type Item, type RunParts } from "./entry_run.ts";
@@ -187,7 +187,7 @@ export class CommandRunner implements RunParts {
     if (lasting.length === 0) return this.#remember({ instanceNumber, now, operations }, false);
     const run = { instanceNumber, now, operations: lasting };
     this.#remember(run, true);
-    tellPeers(this.node, { type: "slow_run", instanceNumber, run });
+    sendToPeers(this.node, { type: "slow_run", instanceNumber, run });
   }
 
   #remember(run: CommandRun, isSlow: boolean): void {

@@ -3,7 +3,7 @@ import { type Invocation, isInvocation, type SingleCall } from "../../../store/o
 import { MAX_COMMAND_WAIT_MS } from "../../../store/limits.ts";
 import { setBounded } from "../../../common/bounded_map.ts";
 import { nameHashOf } from "../call_names.ts";
-import { SLOW_MS, tellPeers } from "../time_limit.ts";
+import { sendToPeers, SLOW_MS } from "../time_limit.ts";
 import { callOf } from "../call.ts";
 import type { MachineNode } from "../runtime_node.ts";
 
@@ -149,7 +149,7 @@ export class Reservation {
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
     const run = { instanceNumber, now, operations: [] };
-    if (this.#isOwn) tellPeers(this.node, { type: "slow_run", instanceNumber, run });
+    if (this.#isOwn) sendToPeers(this.node, { type: "slow_run", instanceNumber, run });
     this.#isOwn = false;
     this.#sinceMs = Infinity;
     this.end();

@@ -186,11 +186,11 @@ export class Lease extends LeaseGuard {
     this.#lastWindowMs = lastWindowMs;
     this.#state = { ...NOTHING, origin, ...(isStill && { masterUntilMs, renewFromMs }) };
     this.wait(nowMs, lastWindowMs ?? this.windowMs);
-    this.hear(view, nowMs);
+    this.adoptView(view, nowMs);
   }
 
   /** Adopts the lease view of a peer at the same instance, but only while this node's own view is unknown. */
-  hear(view: LeaseView, nowMs: number): void {
+  adoptView(view: LeaseView, nowMs: number): void {
     if (view === "unknown" || this.waitMs(nowMs) === 0) return;
     // A lease without a duration may date from before a restart with a shorter setting.
     const assumedMs = Math.max(this.windowMs, this.savedWindowMs);

@@ -46,7 +46,7 @@ export function LeaseTracking<B extends Constructor<ReplicatedValue>>(
       const mayBeExtended = !hasVote && leaseWindowMs !== undefined && this.lease.view(nowMs) !== "none";
       const view = message.lease === "none" && mayBeExtended ? "unknown" : message.lease;
       if (instanceNumber > this.instanceNumber) this.lease.skipped(view, nowMs, leaseWindowMs);
-      else if (instanceNumber === this.instanceNumber) this.lease.hear(view, nowMs);
+      else if (instanceNumber === this.instanceNumber) this.lease.adoptView(view, nowMs);
       super.catchUp(from, message);
     }
   };

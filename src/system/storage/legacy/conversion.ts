@@ -2,7 +2,7 @@
 // and the other nodes copy the result, so the replicas cannot diverge.
 import { instanceAfter } from "../../../protocol/instance_numbers.ts";
 import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
-import { withContents } from "../../../node/log/change_log.ts";
+import { loadRows } from "../../../node/log/change_log.ts";
 import { type Segment, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
 import type { NodeState } from "../../../node/node_state.ts";
 import { DEFAULT_SIZES } from "../../../node/sizes.ts";
@@ -84,7 +84,7 @@ export function convert(
   }
 
   const state = new MachineState(new Members([]), runs && emptyMachine(runs.name));
-  state.restore(withContents({ ...stored, snapshot } as NodeState, files).snapshot);
+  state.restore(loadRows({ ...stored, snapshot } as NodeState, files).snapshot);
   const contents = state.contents!;
   let keptVote: string | undefined;
   let hasAppliedVote = false;

@@ -53,12 +53,12 @@ Deno.test("after a snapshot a node adopts the sender's lease view, or waits one 
 
 Deno.test("a peer's lease view replaces an unknown view but never a known one (L3)", () => {
   const waiting = begun("a", 500);
-  waiting.hear("unknown", 100);
+  waiting.adoptView("unknown", 100);
   assertEquals(waiting.waitMs(100), 900);
-  waiting.hear(B, 200);
+  waiting.adoptView(B, 200);
   assertEquals([waiting.waitMs(200), waiting.holder(1199)], [0, B]);
   const knowing = master();
-  knowing.hear("none", 200);
+  knowing.adoptView("none", 200);
   assertEquals(knowing.holder(200), A);
 });
 

@@ -1,5 +1,5 @@
 // The directory ../format_5 has the files of a node of commit d26cd3b that was killed. Never write them again.
-import { withContents } from "../../../../src/node/log/change_log.ts";
+import { loadRows } from "../../../../src/node/log/change_log.ts";
 import { ChainState } from "../../../../src/store/chain_state.ts";
 import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
 import { Members } from "../../../../src/store/members.ts";
@@ -11,7 +11,7 @@ import { systemTest } from "../../../permissions.ts";
 
 systemTest("the first state file and segment of format 5 open with all keys, leases and history", () => {
   const path = `${import.meta.dirname}/../format_5/A.json`;
-  const { snapshot } = withContents(readStoredFile(path)!.state as NodeState, new SegmentStore(path));
+  const { snapshot } = loadRows(readStoredFile(path)!.state as NodeState, new SegmentStore(path));
   const state = new ChainState(new Members(new Map()));
   state.restore({ ...snapshot, version: PROTOCOL_VERSION });
   const { rows, leases, contents, history } = state.store!;
