@@ -407,8 +407,7 @@ Deno.test("embedded nodes without a buildId migrate the restored data of an olde
   cluster.isEmbedded = true;
   cluster.deploy(cluster.Machine);
   for (let id = 0; id < 12; id++) cluster.put(id);
-  cluster.write({ key: "_machine/orders/#b11", value: "{}", restores: true });
-  cluster.write({ key: "_machine/", value: '{"name":"shop","version":1}', restores: true });
+  cluster.putRows({ "_machine/orders/#b11": "{}", "_machine/": '{"name":"shop","version":1}' });
   // The last item halts the migration, so the nodes restart with steps pending.
   await cluster.roll(cluster.Machine);
   assertEquals([cluster.data.version, cluster.data.layout.steps.length], [2, 1]);
