@@ -302,7 +302,8 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** Checks this node's own entry, runs its commands, and records the promises behind the accept. */
   protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
     const { proposer } = this.paxos;
-    if (message !== null && proposer.free) {
+    // A custom proposer may choose its own draft although it is not free, and no draft must reach an acceptor.
+    if (message !== null && (proposer.free || "updates" in message.value)) {
       // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
       const value = this.replication.entries.complete(message.value);
       if (value !== message.value) message = proposer.accept = { ...message, value };

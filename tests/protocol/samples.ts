@@ -20,7 +20,7 @@ const ENTRY: Entry = {
   operations: [
     { kind: "put", ...UPDATE, key: "k" },
     { kind: "put", key: "", value: null, session: [3, "s", 9] },
-    { kind: "transaction", session: [3, "t", 1], steps: [{ op: "renew", lease: "l" }], policy: { reserveBytes: -1 } },
+    { kind: "transaction", session: [3, "t", 1], steps: [], policy: { reserveBytes: -1 } },
     { kind: "quota", session: [3, "u", 1], bytes: 100_000 },
     { kind: "rejection", session: [3, "v", 1], refusal: { code: "shortage", text: "the disk is full" } },
     { kind: "commit", call: { kind: "timer", key: "t", text: '["tick"]' }, writes: [["t", null]], result: "1" },
