@@ -7,7 +7,7 @@ import { type Change, type Plan, type PlanOptions, replanChanges, WRITES } from 
 
 export type LoadFailure = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
 
-/** Leaves room for the rest of the update. */
+/** Leaves space for the rest of the update. */
 const MAX_ATOMIC_BYTES = MAX_UPDATE_BYTES - 1000;
 /** Small enough that other clients' writes hardly wait. */
 const BATCH_BYTES = 400_000;

@@ -308,7 +308,7 @@ export interface StatusResult extends Result<"status"> {
    * With `reach`, the program versions of this node and of the peers that have lately sent a heartbeat.
    */
   readonly programs?: readonly { readonly name: string; readonly version: string }[];
-  /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
+  /** Present while no quorum has space for a value of 1 MB: the members that are short, and of what. */
   readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
   /** Present if the node has refused requests within the last minute for lack of something. */
   readonly refusals?: readonly Readonly<{ code: string; token?: string; text: string; next: string }>[];
@@ -399,7 +399,7 @@ export interface TimerReport {
   /** How many of those are actions, and how many names those have. They come first in `names`. */
   readonly failedActions?: number;
   readonly actionNames?: number;
-  /** The number of failed timers that release 0.9 or an earlier one has dropped to save room. */
+  /** The number of failed timers that release 0.9 or an earlier one has dropped to save space. */
   readonly dropped: number;
   /** The number of actions that a restore has held back, if there are any. */
   readonly held?: number;

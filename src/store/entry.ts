@@ -51,6 +51,6 @@ export interface Entry {
 
 /** An entry that its proposer has yet to complete. Nobody else sees it, because completing it precedes the accept. */
 export interface EntryDraft extends Entry {
-  /** The updates that are to become its operations. Even an empty list makes room for the calls that are due. */
+  /** The updates that are to become its operations. Even an empty list admits the calls that are due. */
   readonly updates?: readonly Update[];
 }

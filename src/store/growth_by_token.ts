@@ -51,8 +51,8 @@ function charge(shares: readonly Share[], collection: string, token: string, gro
 }
 
 /**
- * Makes room by subtracting the smallest share from all (Misra and Gries, *Finding Repeated Elements*). If the smallest
- * were only replaced, two new shares would evict each other forever.
+ * Frees a slot by subtracting the smallest share from all (Misra and Gries, *Finding Repeated Elements*). If the
+ * smallest were only replaced, two new shares would evict each other forever.
  */
 function limit(shares: readonly Share[]): readonly Share[] {
   if (shares.length <= MAX_SHARES) return shares;

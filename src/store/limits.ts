@@ -68,12 +68,12 @@ export function historyWeightOf(storeBytes: number): number {
 /** Maximum number of prefix deletions in a transaction. */
 export const MAX_PREFIX_DELETIONS = 128;
 
-/** Room beyond the quota for keys with a lease and those of elections, so that a full store blocks no lock. */
+/** Space beyond the quota for keys with a lease and those of elections, so that a full store blocks no lock. */
 export const LEASED_RESERVE_BYTES = 20_000;
 /** The same beyond `MAX_KEYS`. */
 export const RESERVED_KEYS = 200;
 
-/** The part of that room for the commands of a machine that add no key. */
+/** The part of that space for the commands of a machine that add no key. */
 export const COMMAND_RESERVE_BYTES: number = LEASED_RESERVE_BYTES / 2;
 
 /** Maximum weight of what one command or query of a machine reads and writes. It bounds the node's pause. */

@@ -139,7 +139,7 @@ export class Sessions {
   }
 
   /**
-   * Returns the result of an update that must not be applied: a duplicate, or one for which the table has no room.
+   * Returns the result of an update that must not be applied: a duplicate, or one for which the table has no space.
    * Otherwise returns `null`, and the caller applies the update and calls `record`.
    *
    * @internal
@@ -177,7 +177,7 @@ export class Sessions {
   ): void {
     if (this.#refusalCodes.delete(id)) this.#dropData(id);
     if (outcome.kind === "applied") {
-      // The session has room for a result or for the position.
+      // The session has space for a result or for the position.
       const { result, revision = 0 } = outcome;
       const kept = result === undefined ? revision % POSITIONS : isLong(result) ? LONG_RESULT : result;
       this.#put([openedAt, id, sequence, instanceNumber, true, kept]);

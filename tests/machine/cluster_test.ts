@@ -94,7 +94,7 @@ Deno.test("a retry gets the whole long result from a restarted or wiped node, an
   assertEquals([send("B").outcome, cluster.node("B").state.store.leases.size], ["unknown", 0]);
 });
 
-longTest("long results fill neither the session table nor the room for leases", () => {
+longTest("long results fill neither the session table nor the space for leases", () => {
   const { cluster, propose, run } = start(Notes);
   let count = 0;
   while (count < 1000 && run("long", 50_000).outcome === "chosen") count++;

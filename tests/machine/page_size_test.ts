@@ -11,7 +11,7 @@ function fullPage(value: string, pageBytes: number) {
   return keys.writes;
 }
 
-Deno.test("a page of a migration leaves room for the largest item, whatever its characters", () => {
+Deno.test("a page of a migration leaves space for the largest item, whatever its characters", () => {
   for (const character of ["a", '"', "漢"]) {
     for (const length of [1, 100, 20_000, 61_000]) {
       const writes = fullPage(character.repeat(length), Infinity).slice(0, -1);

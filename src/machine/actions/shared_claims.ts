@@ -1,6 +1,6 @@
 // The first attempts that one call begins share a row, which lists their IDs. The actions' own rows still say
 // `pending`, so an attempt that succeeds before its first renewal only deletes them. Any other transition takes the
-// action off the list, and stores its state in its own rows, which needs no room. A deleted action may stay listed.
+// action off the list, and stores its state in its own rows, which needs no space. A deleted action may stay listed.
 import { endOfPrefix } from "../../common/key_order.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
 import type { Keys } from "../program.ts";

@@ -13,7 +13,7 @@ const OPTIONS = [
 const REMOVED_OPTIONS = ["version", "migrations", "calls", "initial", "previous", "upgrade", "everyNode", "class"];
 const EXAMPLE = "versions: { 2: { data: each(...), calls: {} } }";
 
-/** A client waits for five seconds, which leaves room for a command that has to run twice. */
+/** A client waits for five seconds, which leaves time for a command that has to run twice. */
 const DEFAULT_TIME_LIMIT_MS = 1000;
 const DEFAULT_IDEMPOTENCY_TTL_MS = 3_600_000;
 

@@ -95,7 +95,7 @@ export class Maintenance {
 
   /**
    * Logs the timers of an entry that have failed. A timer that still has its row was only deferred, as for lack of
-   * room, and is not logged here.
+   * space, and is not logged here.
    */
   applied(results: readonly CommitResult[]): void {
     const { env, name, out, paxos, state: { store } } = this.node;

@@ -21,7 +21,7 @@ export interface Rows {
   before(key: string): Iterable<Item>;
 }
 
-/** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
+/** Where a page of a migration ends. Each limit leaves space in the call for one more item of the largest size. */
 const PAGE = { writtenWeight: 60_000, writtenBytes: 180_000, weight: 1_000_000 };
 /** The limits of `scanAhead`. It reads ahead only a few short items, so that they cannot reach a call's limit. */
 const AHEAD = { items: 32, length: 1000 };

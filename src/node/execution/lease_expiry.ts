@@ -62,7 +62,7 @@ export class LeaseExpiry {
   #unseen = 0;
   /** The IDs that a visit to all leases has not reached yet. */
   #scan: Iterator<string> | null = null;
-  /** Whether updates have filled the last instance, and left no room for an overdue lease. */
+  /** Whether updates have filled the last instance, and left no space for an overdue lease. */
   #isExpiryStarved = false;
   /** When this node last learned a decision, on its own clock and in service time. */
   #decided = { atMs: 0, serviceMs: 0 };

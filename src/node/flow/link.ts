@@ -225,7 +225,7 @@ export class Link {
     const isComplete = stream !== undefined && upTo >= stream.text.length;
     if (isComplete) this.cancel((other) => other === stream);
     else if (stream?.unsent.length === 0 && !this.#flights.some((flight) => flight.stream === stream)) {
-      // The peer has restarted, or dropped the beginning for lack of room.
+      // The peer has restarted, or dropped the beginning for lack of space.
       stream.upTo = upTo;
       stream.unsent = [[upTo, stream.text.length]];
     }

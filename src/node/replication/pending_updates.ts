@@ -287,7 +287,7 @@ export class PendingUpdates {
 
   /**
    * Updates that must wait for their key stay at the front of the queue. They count towards the size, which bounds the
-   * scan. Those that flow control holds back do not count, but a queue has room for few of them. Nor do the contenders
+   * scan. Those that flow control holds back do not count, but a queue holds few of them. Nor do the contenders
    * for a lock that is being released, so that any number of them lets the release pass.
    */
   #fillEntry(maxBytes: number, maxUpdateBytes: number): Update[] {

@@ -53,11 +53,11 @@ function refusalFor(low: readonly LowResource[]): Refusal {
 type Report = NonNullable<Hello["space"]>;
 
 /**
- * Refuses writes that no quorum has room for.
+ * Refuses writes that no quorum has space for.
  *
  * Each member reports a ceiling: the weight up to which its host can hold the store. Unlike free space, a ceiling stays
  * true while writes go on, and a proposer knows the exact weight before its entry. So a burst cannot outrun the
- * reports, and a deletion makes room at once.
+ * reports, and a deletion frees space at once.
  *
  * @internal
  */
@@ -73,10 +73,10 @@ export class SpaceGuard {
    * its own.
    */
   #reserveFrom = Infinity;
-  /** The size up to which commands may grow existing keys during a shortage. */
+  /** The size up to which commands may grow existing keys while space is low. */
   #commandLimit = Infinity;
   /**
-   * The size up to which the long results of commands may grow during a shortage. The longest fits, even if escapes
+   * The size up to which the long results of commands may grow while space is low. The longest fits, even if escapes
    * double it.
    */
   #resultLimit = Infinity;
@@ -88,7 +88,7 @@ export class SpaceGuard {
     return this.#own === null ? {} : { space: this.#own };
   }
 
-  /** Measures the host's room, and reports a large change to the peers. Call it at startup and periodically. */
+  /** Measures the host's free space, and reports a large change to the peers. Call it at startup and periodically. */
   measure(): void {
     const { options, state: { contents }, sizes } = this.node;
     if (options.measureSpace === undefined) return;
@@ -115,7 +115,7 @@ export class SpaceGuard {
   }
 
   /**
-   * Returns the members that have no room for this growth in weight, or for an entry of this size. It is empty if a
+   * Returns the members that have no space for this growth in weight, or for an entry of this size. It is empty if a
    * quorum has space.
    */
   lowResourcesFor(growth: number, entryBytes = 0): LowResource[] {
@@ -128,7 +128,7 @@ export class SpaceGuard {
       const hello: Partial<Hello> | null = name === self ? { space: this.#own } : this.heartbeats.of(name);
       const isFirst = hello?.stampMs !== undefined && hello.echoMs === undefined;
       if (hello === null || isFirst) continue;
-      // A host that does not measure its room has no known limit.
+      // A host that does not measure its free space has no known limit.
       if (hello.space === undefined) return [];
       if (growth > 0 && weight + growth > hello.space.ceiling) low.push({ name, resource: hello.space.resource });
       else if (entryBytes > (hello.space.entryBytes ?? Infinity)) low.push({ name, resource: "disk" });

@@ -9,7 +9,7 @@ const PROBE_INTERVAL_MS = 1000;
  * A condition is logged again only after it was absent for this long, so a store at a threshold does not fill the log.
  */
 const QUIET_MS = 600_000;
-/** How long no write must have been refused for lack of room before the log says that the store can grow again. */
+/** How long no write must have been refused for lack of space before the log says that the store can grow again. */
 const SETTLED_MS = 10_000;
 
 /** The `change` of a notice about a mistake in a deploy of the state machine. */

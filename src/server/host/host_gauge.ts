@@ -35,7 +35,7 @@ import { memoryLimit } from "./memory_limit.ts";
 const MIN_YOUNG_BYTES = 24 * 2 ** 20;
 /** The margins of `spareInHeap` already allow for this much of the young generation. */
 const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
-/** A new space with less room counts as full. Beyond its limit, it has at most one page of 256 KiB free. */
+/** A new space with fewer free bytes counts as full. Beyond its limit, it has at most one page of 256 KiB free. */
 const FULL_NEW_SPACE_BYTES = 2 ** 20;
 /**
  * Above this much free space, only the periodic check measures the disk, because listing a large store's segments takes
@@ -118,7 +118,7 @@ export class HostGauge {
     if (disk !== null) this.#files.growReserve(this.#freeBytes, disk.ownBytes);
   }
 
-  /** Returns the scarcest resource, the weight that it still has room for, and any limit on the size of an entry. */
+  /** Returns the scarcest resource, the weight that it still has space for, and any limit on the size of an entry. */
   freeSpace(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const disk = this.#disk;
@@ -160,7 +160,7 @@ export class HostGauge {
     return this.state.contents.weight + indexWeight(this.state.indexes?.bytes ?? 0);
   }
 
-  /** The cache gives its room back when the store needs it. It usually takes half of its own estimate. */
+  /** The cache gives its memory back when the store needs it. It usually takes half of its own estimate. */
   #sampleOf(usedBytes: number): HeapSample {
     const cacheBytes = this.state.contents.rows.cache.bytes;
     return { liveBytes: usedBytes - cacheBytes / 2, weight: this.#weightInMemory };
@@ -213,7 +213,7 @@ export function leastYoungBytes(newSpace: Pick<HeapSpaceInfo, "space_size" | "sp
 
 /**
  * Returns `sizes.kept` for a store of this size. A save drops segments down to this weight, and those of its entry come
- * on top. The history leaves room for them, because the working space must be free again for the next entry.
+ * on top. The history leaves space for them, because the working space must be free again for the next entry.
  */
 export function keptWeight(disk: DiskSpace, bytes: number): number {
   const weight = keptOnDisk(disk, bytes) - Math.min(2 * bytes, OVERWRITE_WEIGHT);

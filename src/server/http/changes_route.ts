@@ -41,7 +41,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
       // that save. Only within the node's step does `hasVoted` tell.
       const isFinal = isParked && !node.out.hasVoted;
       // Use the result only if it has changes. Otherwise ask through the client: another node may have a longer
-      // history, or more room.
+      // history, or more capacity.
       if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;
       wake();
     });

@@ -126,7 +126,7 @@ export class LongPolls {
   }
 
   /**
-   * Registers a poll; `null` if there is no room. `end` is called at shutdown, or after `onEvicted` if another user
+   * Registers a poll; `null` at the limit. `end` is called at shutdown, or after `onEvicted` if another user
    * needs the place.
    */
   admit(user: string, end: () => void, onEvicted: () => void): Release | null {

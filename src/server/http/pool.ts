@@ -3,7 +3,7 @@
  * end it.
  */
 export const STALL_MS = 10_000;
-/** Claims that wait for room are refused if no claim has been released for this long. */
+/** Claims that wait for capacity are refused if no claim has been released for this long. */
 export const MAX_WAIT_MS = 5000;
 
 /**
@@ -65,7 +65,7 @@ export class Pool {
     return this.#accounts.get(user)?.used ?? 0;
   }
 
-  /** Claims an amount, and returns the function that releases it; `null` if there is no room for this user. */
+  /** Claims an amount, and returns the function that releases it; `null` if there is no capacity for this user. */
   take(user: string, holder: Holder | null = null, amount = 1): Release | null {
     return this.#take(this.#accountOf(user), holder, amount) ?? this.report();
   }
@@ -109,7 +109,7 @@ export class Pool {
     return release;
   }
 
-  /** Ends stalled claims, and returns whether that has made room. */
+  /** Ends stalled claims, and returns whether that has freed enough. */
   #endStalled(amount: number): boolean {
     const nowMs = this.#now();
     const targetUsed = Math.max(this.#used - amount, this.limit - 1);
@@ -140,7 +140,7 @@ export class Pool {
 
   #end({ holder, release }: Claim): void {
     this.report();
-    // The freed room is for the claim that has caused the eviction, so `release` must not admit waiting ones.
+    // The freed capacity is for the claim that has caused the eviction, so `release` must not admit waiting ones.
     this.#isEvicting = true;
     release();
     this.#isEvicting = false;

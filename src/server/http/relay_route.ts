@@ -15,7 +15,7 @@ import { bodyOf, type HttpRequest, parseJson, type Requester, RequestError, vali
 import { type HttpResponse, json, notAllowed } from "./responses.ts";
 import type { StoreOptions } from "./store.ts";
 
-/** The largest update, with room for the rest of its request. */
+/** The largest update, with space for the rest of its request. */
 const MAX_REQUEST_BYTES = MAX_UPDATE_BYTES + 4000;
 /** Enough for the largest update on a slow link, and below the usual timeout of a proxy. */
 const MAX_WAIT_MS = 30_000;

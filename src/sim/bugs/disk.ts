@@ -1,4 +1,4 @@
-// Planted bugs in saving state, in keeping room for it, and in recovering it after a restart.
+// Planted bugs in saving state, in reserving space for it, and in recovering it after a restart.
 import { FollowingNode } from "../../mod.ts";
 import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
 import type { Input, Outside, Store } from "../../node/ports.ts";
@@ -131,7 +131,7 @@ class IgnoresHungDiskHost extends Host {
   }
 }
 
-/** Proposes every update, even if the members report that they have no room for it. */
+/** Proposes every update, even if the members report that they have no space for it. */
 class IgnoresFreeSpace extends SpaceGuard {
   override select(items: readonly Update[], maxBytes: number): Selection {
     return { ...super.select([], maxBytes), items, spaceLimit: null };

@@ -33,7 +33,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   if (world.violation !== null) return;
   // Drills delay and observe datagrams, so none may bypass the scheduler.
   world.shortcuts = undefined;
-  // A crowded session table has no room for the usual drills.
+  // A crowded session table has no space for the usual drills.
   const crowded = driver.hosts.some(({ node }) => isCrowded(node!.state));
   let scripts = crowded
     ? [reuseRenewalSession]

@@ -29,7 +29,9 @@ export function fillDisks(drill: Drill): void {
     const full = names.filter((_, index) => disks[index]!.bytes > disks[index]!.capacity);
     if (2 * full.length >= names.length) return drill.fail(RULE, `new keys fill the disks of ${full.join(", ")}`);
     if (result?.cause === "no_room") break;
-    if (result?.outcome !== "chosen") return drill.fail(RULE, "a write is neither chosen nor refused for lack of room");
+    if (result?.outcome !== "chosen") {
+      return drill.fail(RULE, "a write is neither chosen nor refused for lack of space");
+    }
   }
   drill.transact(first, { op: "delete", key: "fill/", prefix: true });
   if (add(0)?.outcome !== "chosen") drill.fail(RULE, "growth is still refused after the keys were deleted");

@@ -15,7 +15,7 @@ const SOON_MS = 1000;
 const COMMAND_LIMIT_MS = 30_000;
 const TIMER_LIMIT_MS = 10_000;
 
-/** Makes commands and timers compete: every call takes so long that an entry has room for only one. */
+/** Makes commands and timers compete: every call takes so long that an entry holds only one. */
 export function takeTurns(drill: Drill): void {
   const { driver, driver: { hosts } } = drill;
   for (const host of hosts) {
@@ -35,7 +35,7 @@ export function takeTurns(drill: Drill): void {
     }
   }
   const keepWriting = driver.beginWrites(Infinity);
-  // A timer may rightly wait, as for room in the store or for its command.
+  // A timer may rightly wait, as for space in the store or for its command.
   const isExcused = () => hosts.some(({ node }) => node?.execution.runtime?.background.waiting.size);
   for (let round = 0; round < ROUNDS; round++) {
     const key = nextTimer(drill);

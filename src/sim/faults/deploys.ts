@@ -64,7 +64,7 @@ export function unfinishedMigration(hosts: readonly Host[]): string | null {
   return null;
 }
 
-/** Returns whether a migration has halted at the quota, as it should. Only an operator can then make room. */
+/** Returns whether a migration has halted at the quota, as it should. Only an operator can then free space. */
 export function isMigrationOverQuota({ node }: Host): boolean {
   return causeOfCode(node?.execution.runtime?.rollout.failures.current?.code) === "no_room";
 }

@@ -18,7 +18,7 @@ export const REDUCTIONS: readonly ((schedule: Schedule) => readonly Variant[])[]
   () => [(schedule) => ({ ...schedule, events: [] })],
   () => [(schedule) => takeShortcuts(schedule, SHORTCUTS), ...SHORTCUTS.map(takeShortcut)],
   () => [skipBootstrapAndJoins, skipBootstrap],
-  // With room for one session, two clients are enough to cause an eviction.
+  // With a limit of one session, two clients are enough to cause an eviction.
   () => [(schedule) => schedule.maxSessions === 1 ? null : { ...schedule, maxSessions: 1 }],
   () => [clientForEachCall, ...(["last", "first", "each", "apart"] as const).map(callOnArrival)],
   retriesAsCalls,

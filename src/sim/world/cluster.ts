@@ -120,7 +120,7 @@ export function worldOf(
       seed,
       ...(maxSessions !== undefined && { maxSessions }),
       ...(subject.faults?.includes("links") && { hasFlowControl: true }),
-      // The reports of the last shortage must have expired when the liveness phase begins.
+      // The reports of recent refusals must have expired when the liveness phase begins.
       ...(subject.faults?.includes("disks") && { sharedUntilMs: (subject.stormMs ?? STORM_MS) / 2 }),
       ...(logging && { sizes: logging.sizes, logsChanges: logging.except !== name }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,

@@ -128,7 +128,7 @@ export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureSpac
 }
 
 /**
- * Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no room for growth half of
+ * Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no space for growth half of
  * the time.
  */
 function measureDisk({ node, segments, options }: Host): { resource: string; spareWeight: number } {

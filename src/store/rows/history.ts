@@ -2,7 +2,7 @@ import { partitionPoint } from "../../common/key_order.ts";
 import type { InstanceChanges } from "./changes.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
 
-/** The changes of the most recent instances. Instances that changed nothing take no room. */
+/** The changes of the most recent instances. Instances that changed nothing take no space. */
 export class History {
   /** Called with the changes of each later instance, however soon they are trimmed. */
   listener: ((record: InstanceChanges, weight: number) => void) | null = null;

@@ -48,7 +48,7 @@ export class Connection {
   #partial: Uint8Array[] = [];
   #partialBytes = 0;
   #queuedBytes = 0;
-  /** Requests that wait for room in the send buffer. */
+  /** Requests that wait for space in the send buffer. */
   #held: { readonly line: Uint8Array; readonly isWanted: () => boolean }[] = [];
   #lastWrite: Promise<unknown> | null = null;
   #isClosed = false;

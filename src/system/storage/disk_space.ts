@@ -76,7 +76,7 @@ export class OwnFiles {
     return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes, stateFileBytes };
   }
 
-  /** Adds to the reserve if it is too small and the disk has room. */
+  /** Adds to the reserve if it is too small and the disk has space. */
   growReserve(freeBytes: number, ownBytes: number): void {
     const path = reservePath(this.statePath);
     const bytes = sizeOf(this.machine, path);

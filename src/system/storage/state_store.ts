@@ -59,7 +59,7 @@ export class StateStore {
   savesSpace = false;
   /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
-  /** A file made by this process, unless the disk had no room for one. */
+  /** A file made by this process, unless the disk had no space for one. */
   #file: OpenedFile | null = null;
   /** What that file holds; `null` if it must not be written again, as after a failed write. */
   #content: StateLog | null = null;

@@ -116,7 +116,7 @@ async function limitsOf(options: object, pageBytes: number): Promise<(number | u
   const limits: (number | undefined)[] = [];
   const lists = new Lists((request, _options, judge) => {
     const selection = request(0) as Selection;
-    // The first answer has room for one key, unless the request has no limit.
+    // The first answer has space for one key, unless the request has no limit.
     const maxBytes = selection.limit === undefined ? Infinity : limits.length === 0 ? 1 : pageBytes;
     limits.push(selection.limit);
     const { items: rows, next } = takeRows(seekIn(keys.map((key): Row => [key, "", 1])), selection, maxBytes);

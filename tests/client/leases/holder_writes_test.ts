@@ -2,7 +2,7 @@ import type { KvWriteOutcome } from "../../../src/client/kv/types.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import { assertEquals } from "../../assert.ts";
 
-/** A holder in a cluster that has no room for any step that `refusedOp` names. */
+/** A holder in a cluster that has no space for any step that `refusedOp` names. */
 function createHolder() {
   const cluster = { refusedOp: "", calls: [] as string[] };
   const chosen = { outcome: "chosen", instanceNumber: 1, result: null, node: "A", revision: 1 } as KvWriteOutcome;

@@ -30,7 +30,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     return { cluster, write };
   };
 
-  Deno.test(`${nodeClass.name}: a burst stops at the ceiling, and a deletion makes room at once (A7)`, () => {
+  Deno.test(`${nodeClass.name}: a burst stops at the ceiling, and a deletion frees space at once (A7)`, () => {
     const { cluster, write } = start({ A: 35_000, B: 35_000, C: 1e9 });
     const burst = [..."ABCABCABC"].map((name, index) =>
       send(cluster, proposal({ value: null, steps: [set(`k${index}`)] }), cluster.masters[0] ?? name)
@@ -62,7 +62,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assert(reported() >= step, `${reported()}`);
   });
 
-  Deno.test(`${nodeClass.name}: without any room, overwrites, renames, locks and renewals go on`, () => {
+  Deno.test(`${nodeClass.name}: without free space, overwrites, renames, locks and renewals go on`, () => {
     const ceilings = { A: 1e9, B: 1e9, C: 1e9 };
     const { cluster, write } = start(ceilings, "heap");
     write(set("ballast", "x".repeat(200_000)), set("a"), set("job", "9"));
@@ -75,7 +75,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertEquals(write({ op: "renew", lease: "l" }), "chosen");
   });
 
-  Deno.test(`${nodeClass.name}: a refused update stays refused when room returns`, () => {
+  Deno.test(`${nodeClass.name}: a refused update stays refused when space returns`, () => {
     const ceilings = { A: 0, B: 0, C: 0 };
     const { cluster, write } = start(ceilings);
     const request = proposal({ key: "k", value: "v" });

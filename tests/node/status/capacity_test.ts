@@ -109,7 +109,7 @@ Deno.test("the live heap decides whether a store may grow, and a small store may
   assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB, stateFileBytes: 4 * MB }, MB, 1000, 1000) > 0, true);
 });
 
-/** Returns the room for growth on a disk of this size, whose reserve file takes a fifth, or 32 MB. */
+/** Returns the space for growth on a disk of this size, whose reserve file takes a fifth, or 32 MB. */
 function spareOn(diskBytes: number, bytes: number, keyBytes: number, longest = keyBytes): number {
   const limit = diskBytes - Math.min(diskBytes / 5, 32 * MB);
   const ownBytes = 3 * bytes;
@@ -121,7 +121,7 @@ function spareOn(diskBytes: number, bytes: number, keyBytes: number, longest = k
   );
 }
 
-Deno.test("a disk of 7 times the quota has room for a full store", () => {
+Deno.test("a disk of 7 times the quota has space for a full store", () => {
   for (const [keyBytes, from] of [[70, 12], [310, 5], [50_000, 5], [MB, 20]] as const) {
     for (let quota = from * MB; quota <= 1000 * MB; quota += MB) {
       assertEquals(spareOn(7 * quota, quota, keyBytes) > 0, true, `a quota of ${quota} with keys of ${keyBytes} bytes`);
@@ -129,7 +129,7 @@ Deno.test("a disk of 7 times the quota has room for a full store", () => {
   }
 });
 
-Deno.test("an empty store reports the room for small values, because peers may hear of a higher ceiling too late", () => {
+Deno.test("an empty store reports its ceiling for small values, because peers may learn a higher one too late", () => {
   assertEquals(spareOn(56 * MB, 0, 310) > 8 * MB, true);
 });
 

@@ -174,7 +174,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     ],
   },
   "takes-stale-slice": {
-    // A slice has room for one key, or for the changes of one write.
+    // A slice has space for one key, or for the changes of one write.
     logging: { sizes: { ...DEFAULT_SIZES, slice: 200, unasked: 0 } },
     steps: [
       ...["a", "b", "c"].flatMap((key) => [sets(0, "A", key, `old ${key}`), drives("A", "B", isAnswered(0))]),

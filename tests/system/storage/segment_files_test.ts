@@ -256,8 +256,8 @@ systemTest("on a real disk, segments are private and belong to the owner of the 
 Deno.test("a segment encodes to an intact file at every length around a block boundary, in a reused buffer", () => {
   const scratch = new Scratch();
   const ascii = { ...SEGMENT, changes: [] };
-  const room = 4096 - JSON.stringify(ascii).length;
-  for (let length = room - 100; length < room + 20; length++) {
+  const freeBytes = 4096 - JSON.stringify(ascii).length;
+  for (let length = freeBytes - 100; length < freeBytes + 20; length++) {
     for (const key of ["k".repeat(length), `${"k".repeat(length)}é`, "€".repeat(length)]) {
       const segment: Segment = { ...ascii, page: { ...ascii.page, next: `k${key}` } };
       const file = encodeSegment(segment, scratch);

@@ -70,7 +70,7 @@ export class KeptAnswers {
       return failed({ code: "machine", text: refusal, ...(typeof data === "string" && { data }) });
     }
     // Answers may fill half the quota, and a token may use only as much as is still free of that half. A single token
-    // thus gets a quarter of the quota, which leaves room for other tokens.
+    // thus gets a quarter of the quota, which leaves space for other tokens.
     const [total = 0, own = 0] = usageKeysOf(id).map((key) => Number(this.rows.get(key)?.[1] ?? 0));
     return own >= this.quota / 2 - total ? failed(REFUSALS.answersFull(own, given.token)) : null;
   }

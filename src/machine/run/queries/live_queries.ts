@@ -22,8 +22,8 @@ export const MAX_LIVE_WEIGHT = 32_000_000;
 const READ_WEIGHT = 250;
 
 /**
- * What wakes a watcher. With `over_limit`, this node cannot hold the live query, and with `unsure`, it cannot tell which
- * answer is right. In both cases, the client must get the answer with an ordinary read.
+ * What wakes a watcher. With `over_limit`, this node cannot hold the live query, and with `unsure`, it cannot tell
+ * which answer is right. In both cases, the client must get the answer with an ordinary read.
  *
  * @internal
  */

@@ -28,8 +28,8 @@ export interface Account {
   /** How much the token has added while the store was above the threshold at which a reserve begins. */
   readonly fromReserve: Amounts;
   /**
-   * The stored bytes when a lock first needed room beyond the token's limit, plus what commands have added since. Reset
-   * once it is within the limit, or the tokens change.
+   * The stored bytes when a lock first needed space beyond the token's limit, plus what commands have added since.
+   * Reset once it is within the limit, or the tokens change.
    */
   lockReserveFrom?: number | undefined;
 }

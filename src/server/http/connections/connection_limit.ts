@@ -66,7 +66,7 @@ export class ConnectionLimit {
     this.pool.limit = Math.min(this.#maxByFiles, this.#maxByMemory);
   }
 
-  /** Makes room for a connection that has been accepted. Returns `false` if it cannot yet. */
+  /** Frees a slot for a connection that has been accepted. Returns `false` if it cannot yet. */
   reserveSlot(): boolean {
     const size = this.pool.used + this.#new.size;
     const nowMs = this.now();

@@ -122,7 +122,7 @@ function applyVote(state: MachineState, { instanceNumber, snapshot: old }: Store
   const { idleUpTo, shortage, updates, outputs, operations, expired, now } = vote;
   const parts = { idleUpTo, shortage, updates, outputs, operations, expired, now } as OldEntry;
   const results = state.apply(convertVote(parts, state, instanceNumber), instanceNumber);
-  // An instance has no room for more changes, and leaves the rest pending. Without a quota there was no such limit.
+  // An instance cannot hold more changes, and leaves the rest pending. Without a quota there was no such limit.
   if (old.quota === undefined && results.length < (updates?.length ?? 0)) {
     throw new ConfigurationError(
       `The vote in instance ${instanceNumber} has more changes than an instance can hold now. ${LET_IT_DECIDE}.`,
