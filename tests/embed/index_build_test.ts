@@ -5,7 +5,7 @@ import { assertEquals } from "../assert.ts";
 import { Board } from "../machine/indexes/boards.ts";
 import { longTest } from "../permissions.ts";
 
-longTest("a restarted node with a peer has built its indexes when runNode returns", async () => {
+longTest("a restarted node with a peer has computed its indexes when runNode returns", async () => {
   using directory = temporaryDirectory("paxos-test-");
   const nodes = Object.fromEntries(freePorts(2).map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));
   const options = { config: { cluster: "two", nodes }, stateDir: directory.path };

@@ -51,7 +51,7 @@ export class BuildTrial {
 
   /** Whether some stored items have not been checked once. */
   get isChecking(): boolean {
-    return this.#tasks.some(({ isBuilding }) => isBuilding);
+    return this.#tasks.some(({ isPopulating }) => isPopulating);
   }
 
   get misfits(): Misfits[] {
@@ -112,7 +112,7 @@ export class BuildTrial {
   /** A node that was down, or has a new disk, must also check the items that it has missed. */
   get #hasCheckedAll(): boolean {
     const { hasVote, instanceNumber, peers, membership: { heartbeats } } = this.node;
-    return hasVote && this.#tasks.every(({ isBuilding, backlog }) => !isBuilding && backlog === 0) &&
+    return hasVote && this.#tasks.every(({ isPopulating, backlog }) => !isPopulating && backlog === 0) &&
       peers.every((peer) => (heartbeats.of(peer)?.progress?.instanceNumber ?? 0) <= instanceNumber);
   }
 

@@ -75,16 +75,16 @@ export class DerivedIndex {
 
   constructor(readonly definition: IndexFunction, private readonly rows: Table<Row>, readonly isCheck = false) {
     this.#watchDuplicates();
-    this.rebuild();
+    this.recompute();
   }
 
-  get isBuilding(): boolean {
+  get isPopulating(): boolean {
     if (this.isCheck && (this.awaitsMigration || this.#errors.size >= MAX_MISFITS)) return false;
     return this.#cursor !== null && !this.#isPaused;
   }
 
   get hasWork(): boolean {
-    return this.#marked.size > 0 || this.isBuilding;
+    return this.#marked.size > 0 || this.isPopulating;
   }
 
   get findsMisfits(): boolean {
@@ -109,13 +109,13 @@ export class DerivedIndex {
   }
 
   /** Begins to visit all items. */
-  rebuild(): void {
+  recompute(): void {
     this.#isPaused = this.hasSkippedItems = false;
     this.#cursor = this.definition.prefix;
-    this.#endBuildIfDone();
+    this.#endPopulatingIfDone();
   }
 
-  /** Discards the entries, and does nothing until the next `rebuild`. */
+  /** Discards the entries, and does nothing until the next `recompute`. */
   stop(reason: IndexFailure): void {
     this.halt = reason;
     this.mayBeRepaired = this.isLagging = this.hasSkippedItems = false;
@@ -146,7 +146,7 @@ export class DerivedIndex {
     if (this.#probed !== undefined) this.mark(this.#probed);
   }
 
-  /** Returns the current entries of an index that is built. Runs the function on the marked items. */
+  /** Returns the current entries of an index that is complete. Runs the function on the marked items. */
   open(): IndexEntries {
     if (this.#marked.size === 0) return this.#entries;
     this.#recent ??= new IndexOverlay({ open: () => this.#entries }, this.#keys, this.#marked, this.#noteChange);
@@ -163,7 +163,7 @@ export class DerivedIndex {
     for (const key of this.#marked) {
       if (items.push({ key, row: this.rows.get(key) }) >= limit) return items;
     }
-    for (const row of this.isBuilding ? this.rows.from(this.#cursor!) : []) {
+    for (const row of this.isPopulating ? this.rows.from(this.#cursor!) : []) {
       if (!row[0].startsWith(this.definition.prefix) || items.push({ key: row[0], row }) >= limit) break;
     }
     return items;
@@ -199,7 +199,7 @@ export class DerivedIndex {
       if (this.#cursor === null) this.#noteChange(old, entry);
       if (this.#marked.size === 0 || !this.#marked.delete(key)) this.#cursor = `${key}\0`;
     }
-    this.#endBuildIfDone();
+    this.#endPopulatingIfDone();
     this.#recent = null;
     this.#followProbe();
     if (this.#marked.size === 0) this.isLagging = false;
@@ -229,8 +229,8 @@ export class DerivedIndex {
     if (entry) this.#changed.push(entry);
   };
 
-  #endBuildIfDone(): void {
-    if (!this.isBuilding) return;
+  #endPopulatingIfDone(): void {
+    if (!this.isPopulating) return;
     const [next] = this.rows.from(this.#cursor!);
     if (!next?.[0].startsWith(this.definition.prefix)) this.#cursor = this.halt = null;
   }

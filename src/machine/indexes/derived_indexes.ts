@@ -158,8 +158,8 @@ export class DerivedIndexes implements IndexSource {
   }
 }
 
-function isBehind({ isBuilding, isLagging, backlog }: DerivedIndex): boolean {
-  return isBuilding || isLagging || backlog > MAX_BACKLOG;
+function isBehind({ isPopulating, isLagging, backlog }: DerivedIndex): boolean {
+  return isPopulating || isLagging || backlog > MAX_BACKLOG;
 }
 
 /** Returns whether a step is the remainder of an `old` one after zero or more pages. */

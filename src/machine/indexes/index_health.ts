@@ -24,7 +24,7 @@ export class IndexHealth {
    * the fix is being deployed, and this node must not stall that deploy by becoming unready.
    */
   #sharesFailure = false;
-  /** Set from a restore until this node has built its indexes again. */
+  /** Set from a restore until this node has computed its indexes again. */
   #followsRestore = false;
 
   constructor(private readonly node: MachineNode) {}
@@ -41,16 +41,18 @@ export class IndexHealth {
       (this.#sharesFailure || peers.every((peer) => heartbeats.last(peer)?.build?.indexState === "failed"));
   }
 
-  /** Reports the indexes that cannot be read. `publicStatus` removes an item's key and error, which are in parentheses. */
+  /**
+   * Reports the indexes that cannot be read. `publicStatus` removes an item's key and error, which are in parentheses.
+   */
   troubles(mayPeerServe: boolean): Diagnostic[] {
     const { indexState, node: { name, state } } = this;
     if (indexState === "building") {
-      // After a restore, all nodes build their indexes at once. The code `restoring` keeps them ready meanwhile.
+      // After a restore, all nodes compute their indexes at once. The code `restoring` keeps them ready meanwhile.
       const code = this.#followsRestore ? "restoring" : "index_building";
       return [diagnostic(code, name, `node ${name} is building its indexes`, "wait a moment")];
     }
-    // `index_failed` makes the node unready, so it is used only if a peer may be able to serve instead. Otherwise one bad
-    // item could take all nodes out of service, or stall the deploy that fixes it.
+    // `index_failed` makes the node unready, so it is used only if a peer may be able to serve instead. Otherwise one
+    // bad item could take all nodes out of service, or stall the deploy that fixes it.
     const isReplaceable = indexState === "failed" && !this.#sharesFailure &&
       mayPeerServe;
     const code = isReplaceable ? "index_failed" : "index_halted";

@@ -26,20 +26,22 @@ const CATCH_UP_MS = 40;
  * gets a second try, with the machine's own limit if that is longer.
  */
 const FIRST_LIMIT_MS = 1000;
-/** The pause before a halted index is built again. It doubles with each halt. */
+/** The pause before a halted index is computed again. It doubles with each halt. */
 const RETRY = { firstMs: 60_000, maxMs: 3_600_000 };
 /** The pause before items on which the index function has thrown are tried again. It doubles too. */
 const ITEM_RETRY = { firstMs: 500, maxMs: 60_000 };
 /** How often the failures of one index are logged. Commands on other nodes could otherwise fill the disk. */
 const LOG_INTERVAL_MS = 10_000;
 
-/** When to build a halted index again: at `repairedAtMs` if the item that halted it has changed, or else at `atMs`. */
+/**
+ * When to compute a halted index again: at `repairedAtMs` if the item that halted it has changed, or else at `atMs`.
+ */
 type Retry = Readonly<{ atMs: number; repairedAtMs: number; pauseMs: number }>;
 type ItemRetry = Readonly<{ atMs: number; pauseMs: number; failedItems: number }>;
 
 /**
- * Builds the indexes and runs the checks of schemas in slices, keeps them up to date, and halts one that would harm the
- * node.
+ * Computes the indexes and runs the checks of schemas in slices, keeps them up to date, and halts one that would harm
+ * the node.
  *
  * @internal
  */
@@ -85,7 +87,7 @@ export class Indexer {
     const { env, out, state: { indexes: { tasks: all } } } = this.node;
     if (!all.some(hasWork)) return;
     this.#isScheduled = true;
-    const isUrgent = all.some(({ isBuilding, backlog }) => isBuilding || backlog >= SLICE_ITEMS);
+    const isUrgent = all.some(({ isPopulating, backlog }) => isPopulating || backlog >= SLICE_ITEMS);
     const collectMs = this.live.isEmpty ? COLLECT_MS.unwatched : COLLECT_MS.watched;
     out.setTimer("index slice", isUrgent ? 0 : Math.max(this.#ranAtMs + collectMs - env.now(), 0));
   }
@@ -96,7 +98,7 @@ export class Indexer {
       const key = index.halt?.key;
       if (!key || !results.some((result) => repairs(result, key))) continue;
       this.#repaired.set(index, key);
-      if (!index.isBuilding) index.rebuild();
+      if (!index.isPopulating) index.recompute();
     }
   }
 
@@ -105,7 +107,9 @@ export class Indexer {
     const { env, options, state: { indexes: { tasks: all } } } = this.node;
     this.#isScheduled = false;
     this.#ranAtMs = env.now();
-    const [largest] = all.filter(({ isBuilding, isCheck }) => isBuilding && !isCheck).sort((a, b) => b.bytes - a.bytes);
+    const [largest] = all.filter(({ isPopulating, isCheck }) => isPopulating && !isCheck).sort((a, b) =>
+      b.bytes - a.bytes
+    );
     if (largest !== undefined && options.hasMemoryForIndexes?.() === false) {
       this.#halt(largest, { key: null, error: "it does not fit in the node's memory" });
     }
@@ -166,15 +170,16 @@ export class Indexer {
   }
 
   #retryIfDue(index: DerivedIndex): void {
-    // `failure` is `null` while a migration has yet to convert the items. A build would then halt on the next item.
-    if (index.halt === null || index.isBuilding || index.failure === null) return;
+    // `failure` is `null` while a migration has yet to convert the items. Computing the index would then halt on the
+    // next item.
+    if (index.halt === null || index.isPopulating || index.failure === null) return;
     const { atMs, repairedAtMs } = this.#retries.get(index)!;
-    if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.rebuild();
+    if (this.node.env.now() >= (index.mayBeRepaired ? repairedAtMs : atMs)) index.recompute();
   }
 
   /**
-   * Retries the items on which the function has thrown, even if they have not changed. The first build runs inside
-   * `runNode`, perhaps before the application has set up what the function calls.
+   * Retries the items on which the function has thrown, even if they have not changed. The first computation runs
+   * inside `runNode`, perhaps before the application has set up what the function calls.
    */
   #retryItemsIfDue(index: DerivedIndex): void {
     const { failedItems } = index;
@@ -182,7 +187,7 @@ export class Indexer {
     const last = this.#itemRetries.get(index);
     // If fewer items fail now, reset the backoff: the probed item may have been corrected, and the others may work.
     const retry = failedItems < (last?.failedItems ?? 0) ? undefined : last;
-    if (index.isBuilding || this.node.env.now() < (retry?.atMs ?? -Infinity)) return;
+    if (index.isPopulating || this.node.env.now() < (retry?.atMs ?? -Infinity)) return;
     const { firstMs, maxMs } = this.#slow.has(index) ? RETRY : ITEM_RETRY;
     const pauseMs = Math.min(Math.max(2 * (retry?.pauseMs ?? 0), firstMs), maxMs);
     this.#itemRetries.set(index, { atMs: this.#timeAfter(pauseMs), pauseMs, failedItems });
@@ -192,8 +197,8 @@ export class Indexer {
   /** Invalidates the live queries if the index has become readable or unreadable, and logs a new failure. */
   #report(index: DerivedIndex): void {
     const { env, out } = this.node;
-    const { failure, isBuilding } = index;
-    const isOpen = failure === null && !isBuilding;
+    const { failure, isPopulating } = index;
+    const isOpen = failure === null && !isPopulating;
     if (this.#wasOpen.get(index) !== isOpen) this.live.invalidateAll();
     this.#wasOpen.set(index, isOpen);
     if (failure === null) return;

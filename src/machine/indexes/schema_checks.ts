@@ -28,7 +28,7 @@ export class SchemaChecks {
     const disputed = indexes.checks.filter(({ definition: { name }, failedItems }) =>
       alike.some((build) => misfitsOf(build, name) > failedItems)
     );
-    for (const check of disputed) if (check.hasSkippedItems) check.rebuild();
+    for (const check of disputed) if (check.hasSkippedItems) check.recompute();
     indexes.trustsWrites = isSettled && alike.length === peers.length && disputed.length === 0;
   }
 }

@@ -43,10 +43,10 @@ const CACHE_MARGIN_BYTES = 2_000_000;
 const MIN_STORE_SHARE = 1 / 32;
 
 /**
- * A build of indexes may use up margins, as if the limits were this much higher. A node that writes have filled could
+ * Computing indexes may use up margins, as if the limits were this much higher. A node that writes have filled could
  * otherwise not get its indexes back after a restart.
  */
-export const BUILD_ALLOWANCE = 1.2;
+export const INDEXING_ALLOWANCE = 1.2;
 
 export interface DiskSpace {
   readonly freeBytes: number;

@@ -8,10 +8,10 @@ import { serverPlatform } from "../../system/platform/server_platform.ts";
 import type { HostLimits } from "../../node/status/capacity.ts";
 import {
   betterSample,
-  BUILD_ALLOWANCE,
   cacheBytesFor,
   type DiskSpace,
   type HeapSample,
+  INDEXING_ALLOWANCE,
   indexWeight,
   keptOnDisk,
   spareInHeap,
@@ -56,8 +56,8 @@ const WANTED_FREE_BYTES = 20_000_000;
 /** The weight of the segments for the largest value: its change, and a page of twice that size. */
 const OVERWRITE_WEIGHT = 3_300_000;
 
-/** After a longer pause between two checks, another build of indexes has begun. */
-const BUILD_GAP_MS = 10_000;
+/** After a longer pause between two checks, another computation of indexes has begun. */
+const INDEXING_GAP_MS = 10_000;
 
 /** The magic numbers of Linux for file systems that lose their content with a reboot or with their container. */
 const VOLATILE: Readonly<Record<number, string>> = {
@@ -87,8 +87,8 @@ export class HostGauge {
   #blockBytes: number | undefined;
   #memoryBytes: number | null = knownMemory();
   #youngBytes = MIN_YOUNG_BYTES;
-  /** The last check for a build of indexes. */
-  #build: Readonly<{ sample: HeapSample; atMs: number }> | null = null;
+  /** The last check while indexes were computed. */
+  #indexing: Readonly<{ sample: HeapSample; atMs: number }> | null = null;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
   /**
    * V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers
@@ -129,12 +129,13 @@ export class HostGauge {
 
   hasMemoryForIndexes(): boolean {
     const atMs = performance.now();
-    // A build makes much garbage, and so does a discarded index. Only the best sample since its start counts.
-    if (this.#build !== null && atMs - this.#build.atMs < BUILD_GAP_MS) {
-      this.#sample = betterSample(this.#sample, this.#build.sample);
+    // Computing an index makes much garbage, and so does a discarded index. Only the best sample since its start
+    // counts.
+    if (this.#indexing !== null && atMs - this.#indexing.atMs < INDEXING_GAP_MS) {
+      this.#sample = betterSample(this.#sample, this.#indexing.sample);
     }
-    const { heap, memory } = this.#measureMemory(BUILD_ALLOWANCE);
-    this.#build = { sample: this.#sample, atMs };
+    const { heap, memory } = this.#measureMemory(INDEXING_ALLOWANCE);
+    this.#indexing = { sample: this.#sample, atMs };
     return Math.min(heap, memory) > 0;
   }
 

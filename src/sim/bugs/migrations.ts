@@ -68,10 +68,10 @@ class IgnoresBuildIds extends Rollout {
   }
 }
 
-class MissesWritesInBuild extends FollowingNode {
+class MissesWritesWhileIndexing extends FollowingNode {
   override step(input: Input): void {
     for (const index of this.state.indexes?.all ?? []) {
-      index.mark = (key) => index.isBuilding || DerivedIndex.prototype.mark.call(index, key);
+      index.mark = (key) => index.isPopulating || DerivedIndex.prototype.mark.call(index, key);
     }
     super.step(input);
   }
@@ -109,7 +109,7 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     name: "stale-index",
     rule: "an index that answers equals a full scan",
     ruleRef: "C14",
-    ...withChange({ nodeClass: MissesWritesInBuild }, DEPLOYING),
+    ...withChange({ nodeClass: MissesWritesWhileIndexing }, DEPLOYING),
     kinds: ["error"],
   },
   {

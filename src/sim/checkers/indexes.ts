@@ -31,8 +31,8 @@ export class IndexChecker implements Checker {
       const build = earlierBuilds.find(({ createMachine }) => createMachine === node?.options.createMachine);
       if (node === null || build?.mayHaveBugs) continue;
       const changed = (node.state.indexes?.all ?? []).filter((index) => {
-        const { failure, backlog, isBuilding, awaitsMigration } = index;
-        const stage = `${node.instanceNumber} ${backlog} ${isBuilding} ${!failure}`;
+        const { failure, backlog, isPopulating, awaitsMigration } = index;
+        const stage = `${node.instanceNumber} ${backlog} ${isPopulating} ${!failure}`;
         if (awaitsMigration || (name === UNDISTURBED && backlog > 0) || this.#checked.get(index) === stage) {
           return false;
         }

@@ -51,7 +51,7 @@ export function boardWith({ field = "column", keyOf = (column) => column, migrat
 
 export const Board = boardWith({});
 
-/** An index function that takes virtual time for the cards of `fill`, so that a test can watch the build. */
+/** An index function that takes virtual time for the cards of `fill`, so that a test can watch the indexing. */
 export const taking = (ms: number) => (column: string): string => (spend(column === "todo" ? ms : 0), column);
 
 export function troublesOf(cluster: MachineCluster, name: string): unknown[] {

@@ -30,7 +30,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   const filled = (count: number, Machine = Board) => {
     const cluster = new MachineCluster(Machine, { nodeClass });
     cluster.command("fill", count);
-    // A node that restarts before it has saved the cards has nothing to build.
+    // A node that restarts before it has saved the cards has nothing to index.
     cluster.run(2000);
     return cluster;
   };
@@ -53,14 +53,14 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.everywhere("count", "todo"), 21);
   });
 
-  Deno.test(`a node that builds an index is unready, and passes calls on, ${mode}`, async () => {
+  Deno.test(`a node that computes an index is unready, and passes calls on, ${mode}`, async () => {
     const cluster = filled(400);
     const [name = "A"] = cluster.masters;
     cluster.Machine = boardWith({ keyOf: taking(20) });
     cluster.restart([name]);
     await assertSeen(cluster, `${"ABC".replace(name, "")} ready, status fails: index_building`);
     assertThrows(() => readAt(cluster, name, "count", "todo"), Error, "is being filled");
-    // The build has passed the first card, and not reached the last.
+    // Indexing has passed the first card, and not reached the last.
     for (const id of [0, 399]) assertNotEquals(callAt(cluster, name, "command", "move", [id, "done"]).node, name);
     assertEquals(callAt(cluster, name, "query", "count", "todo").answer, 398);
     assertEquals(troublesOf(cluster, name), ["index_building"]);
@@ -97,7 +97,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.logged("the index"), []);
   });
 
-  Deno.test(`a timer that is due while all nodes build runs once, right after the build, ${mode}`, () => {
+  Deno.test(`a timer that is due while all nodes are indexing runs once, right afterwards, ${mode}`, () => {
     const cluster = filled(200);
     cluster.command("appendAfter", 1000);
     cluster.Machine = boardWith({ keyOf: taking(30) });
@@ -121,12 +121,12 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("all nodes stay ready while they build the indexes of a restored machine", async () => {
-  let buildMs = 0;
-  const cluster = new MachineCluster(boardWith({ keyOf: (column) => taking(buildMs)(column) }));
+Deno.test("all nodes stay ready while they compute the indexes of a restored machine", async () => {
+  let indexingMs = 0;
+  const cluster = new MachineCluster(boardWith({ keyOf: (column) => taking(indexingMs)(column) }));
   cluster.command("fill", 200);
   cluster.run(2000);
-  buildMs = 40;
+  indexingMs = 40;
   for (const value of ["restoring 0123abcd 1", '{"name":"board","version":1}']) {
     const steps = [{ op: "set", key: "_machine/", value }] as const;
     assertEquals(cluster.write({ value: null, steps, restores: true }).outcome, "chosen");

@@ -1,4 +1,4 @@
-// Index functions that throw, loop or end the process, and builds that lack memory.
+// Index functions that throw, loop or end the process, and indexes that run out of memory.
 import { each, walk } from "../../../src/machine/machine.ts";
 import { stopsRollout } from "../../../src/protocol/diagnostic.ts";
 import type { CallGuard } from "../../../src/machine/run/call_guard.ts";
@@ -205,7 +205,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(live.values(), [5, 4]);
   });
 
-  Deno.test(`a build that lacks memory halts, frees its entries, and is tried again, ${mode}`, async () => {
+  Deno.test(`an index that runs out of memory halts, frees its entries, and is retried, ${mode}`, async () => {
     const cluster = before(boardWith({ keyOf: (column) => taking(10)(column).padEnd(1000, "x") }));
     const indexBytes = () => cluster.node("A").execution.health.size.usage!.indexBytes ?? 0;
     let limit = 2000;

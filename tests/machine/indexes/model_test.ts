@@ -69,7 +69,7 @@ function machineWith(versions: readonly Step[][], converts = true) {
 class Model {
   readonly #versions: Step[][] = [];
   #serving = new MachineReplica(machineWith([])).migrate();
-  /** A node with the next version, which builds its index before the switch. */
+  /** A node with the next version, which computes its index before the switch. */
   #waiting: MachineReplica | null = null;
   #backup = this.#serving.rows;
   /** The queries that no change has invalidated. */
@@ -91,7 +91,7 @@ class Model {
     if (this.#serving.indexes.outage === "building") {
       assertThrows(() => this.#serving.ask(["entries", this.#selection()]), Error, "is being filled");
       this.#apply(this.#serving.run(["act", [this.#write()]]));
-      this.seen.add("write during a build");
+      this.seen.add("write while indexing");
     } else {
       this.#checkLiveQueries();
       this.#runEntry();
@@ -222,6 +222,6 @@ sampledTest("scans, counts and live queries agree with a full scan, whatever hap
     "switch",
     "transfer",
     "walk",
-    "write during a build",
+    "write while indexing",
   ]);
 });

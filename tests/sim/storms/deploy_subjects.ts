@@ -125,9 +125,9 @@ export class BankChecker implements Checker {
   }
 
   #noteIndexes({ dataVersion: data, indexes: indexes }: MachineState): void {
-    for (const { isBuilding, backlog } of indexes!.all) {
+    for (const { isPopulating, backlog } of indexes!.all) {
       if (backlog === 0) continue;
-      if (isBuilding) this.seen.add("a write behind a build");
+      if (isPopulating) this.seen.add("a write while indexing");
       else if (data!.blocker?.kind === "newer") this.seen.add("marked items before a switch");
       else if (data!.layout.steps[0]?.kind === "each") this.seen.add("marked items in a conversion");
     }

@@ -22,7 +22,7 @@ for (const [name, subject] of Object.entries(DEPLOY_SUBJECTS)) {
       "marked items in a conversion",
       "a write ahead of the cursor",
       // Few of the short storms reach this.
-      ...subject.stormMs ? [] : ["a write behind a build"],
+      ...subject.stormMs ? [] : ["a write while indexing"],
       ...name.startsWith("deploys") ? ["is migrating", "several versions at once"] : [],
     ]);
     for (let seed = 0; seed < 2 || (missing.size > 0 && seed < MAX_SEEDS); seed++) {
