@@ -229,7 +229,7 @@ export interface StatusResult extends Result<"status"> {
     /** Its name. */
     readonly name: string;
     /**
-     * The version of the node's file, the oldest data that it can convert, its indexes and its steps.
+     * The version of the node's build, the oldest data that it can convert, its indexes and its steps.
      */
     readonly file?: {
       readonly version: number;
@@ -239,7 +239,9 @@ export interface StatusResult extends Result<"status"> {
       /** Always `true`: each node computes the indexes by itself. */
       readonly derived?: boolean;
     };
-    /** `false` if the node's file is newer than the data, or some of its calls have no conversion. Otherwise absent. */
+    /**
+     * `false` if the node's build is newer than the data, or some of its calls have no conversion. Otherwise absent.
+     */
     readonly serving?: boolean;
     /** The current step of an unfinished migration. */
     readonly migration?: {

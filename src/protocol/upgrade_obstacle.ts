@@ -3,7 +3,7 @@ import type { StatusResult } from "./responses.ts";
 
 /**
  * Returns why a node whose peers have an earlier protocol could not serve after their upgrade, if so. The upgrade of a
- * majority cannot be undone, and the node cannot compare its file with theirs, so any doubt must stop it.
+ * majority cannot be undone, and the node cannot compare its build with theirs, so any doubt must stop it.
  */
 export function obstacleToUpgrade(status: StatusResult, self: string): { text: string; next?: string } | null {
   const { members, memory, machine, troubles } = status;

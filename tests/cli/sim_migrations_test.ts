@@ -177,7 +177,7 @@ Deno.test("a storm reports an old item on which a new index throws", () => {
   assertMatch(firstViolation(failsOnOldItem, shop(1))!.message, /the index prices.other has failed on \S+tea/);
 });
 
-longTest("a storm reports an impure index, except in the deployed file", () => {
+longTest("a storm reports an impure index, except in the deployed build", () => {
   let count = 0;
   const impure = indexedBy(() => [count++]);
   assertMatch(firstViolation(impure)!.message, /the index prices.other has the entries .* but a full scan/);

@@ -9,7 +9,7 @@ const OPTIONS = [
   ...["name", "collections", "commands", "queries", "actions", "recurring", "versions"],
   ...["buildId", "timeLimitMs", "idempotencyTtlMs", "cutsLongArguments", "sample", "check"],
 ];
-/** The options that show that a file has to be ported. */
+/** The options that show that a definition has to be ported. */
 const REMOVED_OPTIONS = ["version", "migrations", "calls", "initial", "previous", "upgrade", "everyNode", "class"];
 const EXAMPLE = "versions: { 2: { data: each(...), calls: {} } }";
 

@@ -45,7 +45,7 @@ export class Maintenance {
   }
 
   /**
-   * The longest time for keeping answers that any member's file declares. Every proposer uses this maximum, so no
+   * The longest time for keeping answers that any member's build declares. Every proposer uses this maximum, so no
    * answer expires early during a deploy that changes the time.
    */
   get idempotencyTtlMs(): number {
@@ -82,7 +82,7 @@ export class Maintenance {
   }
 
   /**
-   * Whether a quorum declares the same recurrences as this node. Without this condition, nodes with different files
+   * Whether a quorum declares the same recurrences as this node. Without this condition, nodes with different builds
    * would keep undoing each other's recurrences.
    */
   get #isDeclaredByQuorum(): boolean {

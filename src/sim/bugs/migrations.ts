@@ -120,7 +120,7 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     ...withProgram(({ calls }) => calls!.convert = (_table, call, _version, run) => run(call)),
   },
   {
-    // A forgotten canary counts a peer with the corrected file towards its majority, and converts the prices wrongly.
+    // A forgotten canary counts a peer with the corrected build towards its majority, and converts the prices wrongly.
     name: "canary-migrates",
     rule: "only a build that a majority has had converts the data",
     ruleRef: "C17",

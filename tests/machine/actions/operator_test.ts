@@ -162,10 +162,10 @@ function afterDeploy(amounts: unknown[], converted: string, names: string[], isS
 
 Deno.test("a renamed action is converted once, whether the build lists that under its old name or its new one", () => {
   const declared = { pay: ["pay", "payOut"], payOut: ["payOut"] };
-  const files = Object.entries(declared).flatMap(([converted, names]) =>
+  const builds = Object.entries(declared).flatMap(([converted, names]) =>
     [false, true].map((isStep) => afterDeploy([25], converted, names, isStep))
   );
-  for (const post of files) {
+  for (const post of builds) {
     assertThrows(() => post.do(".timers.retry", { name: "pay", as: "payOtu" }), Error, "payOtu is no action");
     assertEquals(post.do(".timers.retry", { name: "pay", as: "payOut" }), { retried: 1 });
     assertEquals(post.claim({ name: "payOut" })[0]!.argument, 2500);

@@ -1,4 +1,4 @@
-// Which of several files with one version converts the data.
+// Which of several builds with one version converts the data.
 import { each, setTime } from "../../../src/machine/machine.ts";
 import { sourceBuildId } from "../../../src/machine/deploys/build_id.ts";
 import { programOf } from "../../../src/machine/program.ts";

@@ -9,11 +9,11 @@ import { Wallet1, Wallet2, WALLET_1 } from "./wallets.ts";
 const EDITED = "ABC ready, doctor fails: edited_migration";
 const payments = each("payments", (euros: number) => euros * 100);
 const visits = each("visits", () => true);
-const fileWith = (migrations: Record<number, MigrationStep[]>) => {
+const buildWith = (migrations: Record<number, MigrationStep[]>) => {
   const versions = Object.entries(migrations).map(([version, data]) => [version, { data, calls: {} }]);
   return machine({ ...WALLET_1, versions: Object.fromEntries(versions) });
 };
-const Original = fileWith({ 2: [payments, visits] });
+const Original = buildWith({ 2: [payments, visits] });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   const migrated = (Next = Original) => {
@@ -27,7 +27,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = migrated();
     const edits = [[payments, walk("visits", () => {})], [payments, payments], [payments], [visits, payments]];
     for (const [position, steps] of edits.entries()) {
-      cluster.deploy(fileWith({ 2: steps }), "A");
+      cluster.deploy(buildWith({ 2: steps }), "A");
       await assertSeen(cluster, EDITED, "migration 2 of node A");
       assertEquals(cluster.do('["pay",1]'), 101 + position);
     }
@@ -36,20 +36,20 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a migration that is fixed or emptied is not reported, ${mode}`, async () => {
     const cluster = migrated();
     for (const migrations of [{ 2: [each("payments", () => 0), visits] }, { 2: [] }]) {
-      cluster.deploy(fileWith(migrations), "A");
+      cluster.deploy(buildWith(migrations), "A");
       await assertSeen(cluster, ALL_WELL);
     }
   });
 
   Deno.test(`a migration that is deleted is not reported, ${mode}`, async () => {
-    const cluster = migrated(fileWith({ 2: [payments, visits], 3: [] }));
-    cluster.deploy(fileWith({ 3: [] }), "A");
+    const cluster = migrated(buildWith({ 2: [payments, visits], 3: [] }));
+    cluster.deploy(buildWith({ 3: [] }), "A");
     await assertSeen(cluster, ALL_WELL);
   });
 
   Deno.test(`a step that was added to an empty migration is still reported after the next version, ${mode}`, async () => {
-    const cluster = migrated(fileWith({ 2: [] }));
-    cluster.deploy(fileWith({ 2: [payments], 3: [visits] }));
+    const cluster = migrated(buildWith({ 2: [] }));
+    cluster.deploy(buildWith({ 2: [payments], 3: [visits] }));
     assertEquals(cluster.data.version, 3);
     assertEquals(cluster.ask('["balance"]'), 1);
     await assertSeen(cluster, EDITED, "migration 2 of");
@@ -58,14 +58,14 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
 Deno.test("a new cluster records the migrations of its first build", async () => {
   const cluster = new DeployCluster(Original);
-  cluster.deploy(fileWith({ 2: [visits] }), "A");
+  cluster.deploy(buildWith({ 2: [visits] }), "A");
   await assertSeen(cluster, EDITED);
 });
 
 Deno.test("any steps pass if the stored layout has no record of those that have run", async () => {
   const cluster = new DeployCluster(Original);
   cluster.putRows({ "_machine/.layout": '{"indexes":{},"unfilled":[],"steps":[]}' });
-  cluster.deploy(fileWith({ 2: [visits] }));
+  cluster.deploy(buildWith({ 2: [visits] }));
   await assertSeen(cluster, ALL_WELL);
 });
 

@@ -7,7 +7,7 @@ import { assertSeen } from "../operator_view.ts";
 import { ALL_WELL, DeployCluster } from "./deploy_cluster.ts";
 import { Wallet1, Wallet2, wallet2With, WALLET_1, WALLET_2 } from "./wallets.ts";
 
-type File = DeployCluster["Machine"];
+type Build = DeployCluster["Machine"];
 type Version = typeof CORRECT;
 
 const REPORTED = `${ALL_WELL}unversioned_timers`;
@@ -20,8 +20,8 @@ const Forgetful2 = wallet2With(FORGETFUL);
 const successorOf = (second: Version) => machine({ ...WALLET_1, versions: { 2: second, 3: { calls: {} } } });
 
 class Wallets extends DeployCluster {
-  switchTo(file: File): void {
-    this.Machine = file;
+  switchTo(build: Build): void {
+    this.Machine = build;
     this.reboot(NAMES);
     this.run(4000);
   }
@@ -168,8 +168,8 @@ const CORRECT_DEPLOYS: Record<string, readonly [second: Version, deploy?: string
 };
 
 async function assertNotReported(cluster: Wallets, second: Version): Promise<void> {
-  for (const file of [wallet2With(second), successorOf(second)]) {
-    cluster.switchTo(file);
+  for (const build of [wallet2With(second), successorOf(second)]) {
+    cluster.switchTo(build);
     await assertSeen(cluster, ALL_WELL);
   }
 }

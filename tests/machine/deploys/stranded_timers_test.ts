@@ -82,10 +82,11 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a later eachTimer waits for the conversion that a timer lacks, ${mode}`, () => {
     const cluster = withTimer(30_000);
     const third = { data: eachTimer("pay", (cents: number) => cents + 1), calls: {} };
-    const fileWith = (calls: MachineVersion["calls"]) => machine({ ...WALLET_1, versions: { 2: { calls }, 3: third } });
-    cluster.deploy(fileWith({ pay: {}, balance: {} }), "AB");
+    const buildWith = (calls: MachineVersion["calls"]) =>
+      machine({ ...WALLET_1, versions: { 2: { calls }, 3: third } });
+    cluster.deploy(buildWith({ pay: {}, balance: {} }), "AB");
     assertEquals(cluster.data.version, 1);
-    cluster.deploy(fileWith(WALLET_2.versions![2]!.calls));
+    cluster.deploy(buildWith(WALLET_2.versions![2]!.calls));
     cluster.run(7000);
     assertEquals(cluster.stored("payments"), [101]);
   });

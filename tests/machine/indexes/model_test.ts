@@ -141,7 +141,7 @@ class Model {
     let proposer = this.#serving;
     if (this.random.chance(0.3)) {
       proposer = new MachineReplica(machineWith(this.#versions.slice(0, program.model.version - 1), false), rows);
-      this.seen.add("page of another file");
+      this.seen.add("page of another build");
     }
     this.#apply(proposer.page(() => this.random.chance(0.2)));
     if (outage === null) assertEquals(indexes.outage, null, "a page has taken the index offline");
@@ -216,7 +216,7 @@ sampledTest("scans, counts and live queries agree with a full scan, whatever hap
     "live entries",
     "live items",
     "live page",
-    "page of another file",
+    "page of another build",
     "restore",
     "rollback",
     "switch",
