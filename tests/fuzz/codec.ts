@@ -53,9 +53,17 @@ function encode(decoded: Exclude<Decoded, { kind: "bad" | "other_protocol" }>): 
 
 /** Returns the datagrams' content in a form that ignores batching and key order. */
 function contentOf(all: readonly Decoded[]): string {
-  return JSON.stringify(all.flatMap((one): readonly unknown[] => {
-    if (one.kind === "requests") return one.requests;
-    if (one.kind === "responses") return one.responses;
-    return Object.entries(one).sort(([a], [b]) => a < b ? -1 : 1);
-  }));
+  return JSON.stringify(
+    all.flatMap((one): readonly unknown[] => {
+      if (one.kind === "requests") return one.requests;
+      if (one.kind === "responses") return one.responses;
+      return [one];
+    }),
+    withSortedKeys,
+  );
+}
+
+function withSortedKeys(_key: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
 }

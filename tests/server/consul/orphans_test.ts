@@ -15,7 +15,11 @@ Deno.test("sessions from before a removal end despite failures and a rejoin, and
     [String(at), { id: `${at}`, note: "consul  C", createRevision: revisionAt(at) }] as const;
   const leases = new Map(Array.from({ length: 250 }, (_, at) => session(252 + at)));
   const store = { leases: { withPrefix: () => leases.values() }, lease: (id: string) => leases.get(id) };
-  const node = { state: { members, store, clusterId: "first" }, stateChecksums: {}, health: { isInTouch: true } };
+  const node = {
+    state: { members, store, clusterId: "first" },
+    replication: { stateChecksums: {} },
+    execution: { health: { isInTouch: true } },
+  };
   let failures = 1;
   const revoke = (id: string) =>
     Promise.resolve({ outcome: failures-- <= 0 && leases.delete(id) ? "chosen" : "unknown" });

@@ -98,8 +98,8 @@ for (const condition of ["empty", "lagging"]) {
     await ask(a, "PUT", `kv/t/lock?acquire=${ID}&flags=7`, new Uint8Array([0xff]));
     for (const key of ["t/changed", "t/deleted"]) await ask(a, "PUT", `kv/${key}`, "old");
     const { json: [, , lock] } = await ask(a, "GET", "kv/t/?recurse");
-    const { name, peers, state, instanceNumber, replication: { stateChecksums } } = http.servers.running.get("A")!.node;
-    const lagging = { name, peers, state, stateChecksums, instanceNumber, health: { isInTouch: true } };
+    const { name, peers, state, instanceNumber, replication } = http.servers.running.get("A")!.node;
+    const lagging = { name, peers, state, replication, instanceNumber, execution: { health: { isInTouch: true } } };
     const client = await http.servers.client();
     // Other writes come just before and after the transaction. The large ones need several answers.
     const txn: typeof client.kv.txn = async (...call) => {

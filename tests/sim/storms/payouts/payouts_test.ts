@@ -51,11 +51,11 @@ for (const master of [false, true]) {
     let missing = SITUATIONS;
     const checker: Checker = {
       announced({ snapshot }, effect) {
-        for (const { call, result } of effect.kind === "chosen" ? newCalls(effect.results) : []) {
+        for (const { call, result, refusal } of effect.kind === "chosen" ? newCalls(effect.results) : []) {
           const { version } = JSON.parse(
             new Map(snapshot.machine.map(([key, value]) => [key, value])).get("_machine/") ?? "{}",
           );
-          missing = missing.filter((pattern) => !pattern.test(`${version} ${call.text} ${result}`));
+          missing = missing.filter((pattern) => !pattern.test(`${version} ${call.text} ${result ?? refusal?.text}`));
         }
         return null;
       },
