@@ -1,5 +1,6 @@
 // Structural rules for the source tree: layering, purity and import cycles.
 import { eagerImportsOf, importsOf, type Token, tokensOf } from "../support/source.ts";
+import { bypassesRuntime, mayImportMachine } from "./runtime_boundary.ts";
 
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
@@ -7,43 +8,111 @@ export type Files = ReadonlyMap<string, string>;
 type Imports = Map<string, readonly string[]>;
 
 /** The folders of `src`, each of which imports only from those before it. `mod.ts` composes the shipped nodes. */
-const LAYERS: readonly string[] = [
-  ...["version.ts", "paxos/instance", "paxos/core.ts", "paxos/chain", "paxos/strategies", "paxos/example.ts"],
-  ...["common", "store", "protocol", "machine", "node", "mod.ts"],
-  ...["system/platform", "system/net", "system/security", "system/config", "system/storage", "system/processes"],
-  ...["client", "backup"],
-  ...["server/host", "server/user_code", "server/http", "server/credentials", "server/consul", "server/logs"],
-  ...["server/ui", "embed", "sim", "learn/exercises", "learn/lab", "cli", "release", "main.ts"],
+export const GROUPS: readonly string[] = [
+  ...["version.ts", "paxos", "common", "store", "protocol", "machine", "node", "mod.ts"],
+  ...["system", "client", "backup", "server", "embed", "sim", "learn", "cli", "release", "main.ts"],
 ];
 
-/** The top-level folders, in the same order. */
-export const GROUPS: readonly string[] = [...new Set(LAYERS.map((layer) => layer.split("/")[0]!))];
+const INSTANCE = "paxos/instance";
+const CHAIN = "paxos/chain";
+const STRATEGIES = "paxos/strategies";
+const WIRE = "protocol/wire";
+const PLATFORM = "system/platform";
+const NET = "system/net";
+const SECURITY = "system/security";
+const CONFIG = "system/config";
+const STORAGE = "system/storage";
+const JOBS = "client/jobs";
+const HOST = "server/host";
+const HTTP = "server/http";
 
-/** The deterministic layers: no I/O, clock, randomness or await. They import only each other. */
-export const PURE: readonly string[] = [
-  ...["paxos/instance", "paxos/core.ts", "paxos/chain", "paxos/strategies"],
-  ...["common", "store", "protocol", "machine", "node", "mod.ts", "sim", "learn/exercises"],
-];
+/** What nodes and clients exchange. */
+const DATA = ["common", "store", "protocol"];
+/** The node and the layers whose types appear in its interface. */
+const NODE = [CHAIN, ...DATA, "machine", "node"];
+const COMPOSED = [INSTANCE, STRATEGIES, ...NODE, "node/strategies"];
+const CONSENSUS = [...COMPOSED, "mod.ts", WIRE, "node/flow"];
+/** The layers that use the operating system and that servers and clients share. */
+const SYSTEM = [PLATFORM, NET, SECURITY, CONFIG];
 
-/** Imports that the order allows, but that would tie two parts together. The paths are relative to `src`. */
-const FORBIDDEN: readonly (readonly [from: RegExp, to: RegExp, reason: string])[] = [
-  [/^node\/strategies\//, /^node\/execution\//, "a strategy only decides when messages are sent"],
-  [/^node\/(?!strategies\/)/, /^(paxos|node)\/strategies\//, "strategies must stay swappable"],
-  [/^client\/(?!diagnosis\/)/, /^(node\/|mod\.ts|system\/storage\/)/, "the client knows only the protocol"],
-  [/^server\/(host|logs)\//, /^(client|backup)\//, "a node runs without the client"],
-  [
-    /^server\/(http\/(?!node_view\.ts)|consul\/|credentials\/|ui\/)/,
-    /^(node\/|mod\.ts|server\/host\/(?!(log|messenger)\.ts))/,
-    "use NodeView",
+/** What each layer may import besides itself. A file belongs to the innermost folder that is listed here. */
+const LAYERS: Readonly<Record<string, readonly string[]>> = {
+  "version.ts": [],
+  [INSTANCE]: [],
+  "paxos/core.ts": [INSTANCE],
+  [CHAIN]: [INSTANCE],
+  [STRATEGIES]: [INSTANCE, CHAIN],
+  "paxos/example.ts": [INSTANCE, CHAIN, STRATEGIES],
+  // These two need the chain for `invariant`.
+  "common": [CHAIN],
+  "store": [CHAIN, "common"],
+  "protocol": [INSTANCE, CHAIN, "common", "store"],
+  [WIRE]: [INSTANCE, ...DATA],
+  "machine": [INSTANCE, CHAIN, ...DATA],
+  "node": [INSTANCE, CHAIN, ...DATA, WIRE, "machine"],
+  "node/strategies": [INSTANCE, STRATEGIES, ...NODE],
+  "node/flow": [...NODE, WIRE],
+  "mod.ts": [...COMPOSED, "paxos/core.ts"],
+  [PLATFORM]: NODE,
+  [NET]: [PLATFORM],
+  [SECURITY]: [...NODE, WIRE, PLATFORM],
+  [CONFIG]: [...NODE, PLATFORM, NET],
+  [STORAGE]: [INSTANCE, ...NODE, WIRE, PLATFORM],
+  "system/processes": [PLATFORM],
+  "client": [INSTANCE, ...DATA, WIRE, "machine", ...SYSTEM],
+  [JOBS]: [PLATFORM, "client"],
+  "client/diagnosis": [...DATA, "node", ...SYSTEM, "client"],
+  "backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
+  [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
+  "server/user_code": ["common", "store", "machine", "mod.ts", PLATFORM, CONFIG, HOST],
+  [HTTP]: [INSTANCE, ...DATA, WIRE, "machine", "node", ...SYSTEM, HOST, "client", JOBS, "version.ts"],
+  "server/credentials": ["protocol", ...SYSTEM, HTTP],
+  "server/consul": [...DATA, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
+  "server/logs": [...DATA, "machine", "node", PLATFORM, HOST, HTTP],
+  "server/ui": [...DATA, "machine", PLATFORM, "client", JOBS],
+  // Of HTTP, it uses the routes. The server of `serve` would fail the check for Node.js.
+  "embed": [
+    ...["common", "store", "machine", "node", "mod.ts", ...SYSTEM, STORAGE],
+    ...["client", "backup", HOST, HTTP, "server/credentials"],
   ],
-  [/^learn\/lab\//, /^(system|client|backup|embed|server(?!\/ui))\//, "the lab runs in a browser"],
-  [/^main\.ts$/, /^(?!cli\/)/, "it only starts the command line"],
+  "sim": CONSENSUS,
+  // The model checker uses the simulator's reports and planted bugs.
+  "sim/model_checker": [...CONSENSUS, "sim"],
+  // The exercises extend the standalone chain. They borrow the simulator's random numbers and event queue.
+  "learn/exercises": [INSTANCE, CHAIN, STRATEGIES, "machine", "node/strategies", "sim"],
+  "learn/lab": [...CONSENSUS, "server/ui", "sim", "sim/model_checker", "learn/exercises"],
+  "cli": [
+    ...[...CONSENSUS, ...SYSTEM, STORAGE, "system/processes", "client", JOBS, "client/diagnosis", "backup"],
+    ...[HOST, "server/user_code", HTTP, "server/credentials", "server/consul", "server/logs"],
+    ...["sim", "sim/model_checker", "learn/exercises", "learn/lab", "version.ts"],
+  ],
+  // Build scripts, which are not shipped.
+  "release": [PLATFORM, HTTP, "cli", "learn/lab", "version.ts"],
+  "main.ts": ["cli"],
+};
+
+/** The deterministic layers: no I/O, clock, randomness or await. */
+export const PURE: readonly string[] = [...CONSENSUS, "paxos/core.ts", "sim", "sim/model_checker", "learn/exercises"];
+
+/** Imports that the layers allow, but that would tie two parts together. The paths are relative to `src`. */
+const FORBIDDEN: readonly (readonly [from: RegExp, to: RegExp, reason: string])[] = [
+  [/^node\/(strategies|flow)\//, /^node\/(execution|status)\//, "it only decides when messages are sent"],
+  [
+    /^(node\/(membership|replication|log)|system|backup|embed)\//,
+    /^node\/(execution|status)\//,
+    "it works without the parts that serve clients",
+  ],
+  [/^node\/(execution|status)\//, /^node\/replicated_value\.ts/, "use ServingNode"],
+  // A decision is remembered as the text that its entry already has.
+  [/^node\/(?!flow\/|replication\/decisions\.ts)/, /^protocol\/wire\//, "the host encodes messages"],
+  [/^client\/diagnosis\//, /^node\/(?!status\/)/, "it needs only the wording of findings"],
+  [/^server\/http\/(?!node_view\.ts)/, /^(node\/|server\/host\/(?!(log|messenger)\.ts))/, "use NodeView"],
 ];
 
 /** Users bundle these entry points into their programs, so they must not load the node. */
 const WITHOUT_NODE = ["src/client/client.ts", "src/machine/machine.ts"];
 /** All of the node but its default settings and its clock, which the configuration and the platform need. */
-const NODE = /^src\/(mod\.ts|node\/(?!(ports|clock)\.ts))/;
+const NODE_FILES = /^src\/(mod\.ts|node\/(?!(ports|clock)\.ts))/;
 
 /** The files that may import `node:` modules. Of HTTP, these are the ones that handle sockets and files. */
 const USES_NODE_MODULES =
@@ -100,7 +169,14 @@ const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependL
 /** `src/paxos/instance/learner.ts` is in layer `paxos/instance`, `src/cli/kv/put.ts` in `cli`. */
 export function layerOf(path: string): string {
   const [group, part] = path.replace(/^src\//, "").split("/");
-  return LAYERS.includes(`${group}/${part}`) ? `${group}/${part}` : group!;
+  return `${group}/${part}` in LAYERS ? `${group}/${part}` : group!;
+}
+
+/** Returns the layers that may import from a later group, or from a later layer of their own. */
+export function misordered(): string[] {
+  const layers = Object.keys(LAYERS);
+  const rank = (layer: string) => GROUPS.indexOf(layer.split("/")[0]!) * layers.length + layers.indexOf(layer);
+  return layers.filter((layer) => rank(layer) < 0 || LAYERS[layer]!.some((imported) => rank(imported) >= rank(layer)));
 }
 
 /** Returns every rule violation, as `path:line: message`. */
@@ -114,7 +190,7 @@ export function violations(files: Files): string[] {
     imports.set(path, targetsOf(path, specifiers.map(({ text }) => text)));
     const report = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
     const layer = layerOf(path);
-    if (!LAYERS.includes(layer)) report(1, `unknown layer ${layer}: add it to LAYERS`);
+    if (!(layer in LAYERS)) report(1, `unknown layer ${layer}: add it to LAYERS`);
     for (const { text, line } of specifiers) {
       const violation = checkImport(path, text);
       if (violation !== null) report(line, violation);
@@ -198,7 +274,7 @@ function nodeLoaders(files: Files): string[] {
   const loaded = new Set(WITHOUT_NODE);
   for (const path of loaded) {
     for (const target of targetsOf(path, eagerImportsOf(files.get(path) ?? ""))) {
-      if (NODE.test(target)) found.push(`${path}:1: it loads ${target} into users' programs`);
+      if (NODE_FILES.test(target)) found.push(`${path}:1: it loads ${target} into users' programs`);
       else loaded.add(target);
     }
   }
@@ -222,14 +298,16 @@ function checkImport(path: string, specifier: string): string | null {
   }
   const from = layerOf(path);
   const to = layerOf(target);
-  const isEarlier = LAYERS.slice(0, LAYERS.indexOf(from) + 1).includes(to);
-  if (!isEarlier || (PURE.includes(from) && !PURE.includes(to))) return `${from} must not import ${to} (${specifier})`;
+  if (from !== to && !LAYERS[from]?.includes(to)) return `${from} must not import ${to} (${specifier})`;
+  if (!mayImportMachine(path, target)) return `it imports ${target}: use the Runtime`;
   const [source, imported] = [path, target].map((file) => file.replace(/^src\//, ""));
   const rule = FORBIDDEN.find(([from, to]) => from.test(source!) && to.test(imported!));
   return rule === undefined ? null : `it must not import ${target}: ${rule[2]}`;
 }
 
 function checkToken(path: string, layer: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
+  const owner = before?.text === "." ? beforeThat?.text : undefined;
+  if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the Runtime`;
   if (PURE.includes(layer)) {
     if (["async", "await", "Date", "Temporal"].includes(text)) return `${text} in a pure layer`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";
@@ -242,6 +320,6 @@ function checkToken(path: string, layer: string, { text }: Token, before?: Token
       return "Math.random in the lab's model";
     }
   }
-  const isBugSwitch = /bug/i.test(text) && !["sim", "learn/lab", "cli"].includes(layer);
+  const isBugSwitch = /bug/i.test(text) && !["sim", "sim/model_checker", "learn/lab", "cli"].includes(layer);
   return isBugSwitch ? `${text}: planted bugs belong in src/sim/bugs, as subclasses` : null;
 }

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { importsOf, ROOT, sourceFiles, tokensOf } from "../support/source.ts";
-import { type Files, layerOf, PURE, violations, warnings } from "./layers.ts";
+import { type Files, layerOf, misordered, PURE, violations, warnings } from "./layers.ts";
 
 /** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
 const ONE_JOB = [
@@ -28,6 +28,10 @@ systemTest(
   },
 );
 
+Deno.test("no layer may import from a later one", () => {
+  assertEquals(misordered(), []);
+});
+
 Deno.test("the layer check reports import cycles, including type-only ones", () => {
   const files = new Map([
     ["src/node/a.ts", 'import type { B } from "./b.ts";'],
@@ -51,24 +55,39 @@ Deno.test("the layer check rejects imports from forbidden layers", () => {
     ["src/paxos/instance/a.ts", 'import { x } from "../chain/b.ts";', "paxos/instance must not import paxos/chain"],
     ["src/paxos/chain/a.ts", '\nexport * from "../../common/b.ts";', "paxos/chain must not import common"],
     ["src/node/a.ts", 'import type { x } from "../mod.ts";', "node must not import mod.ts"],
-    ["src/node/a.ts", 'const x = await import("./strategies/b.ts");', "strategies must stay swappable"],
+    ["src/node/a.ts", 'const x = await import("./strategies/b.ts");', "node must not import node/strategies"],
     ["src/node/strategies/a.ts", 'import "../execution/b.ts";', "only decides when messages are sent"],
     ["src/store/a.ts", 'import type { x } from "../machine/program.ts";', "store must not import machine"],
     ["src/store/a.ts", 'import "../node/b.ts";', "store must not import node"],
     ["src/machine/run/a.ts", 'import type { x } from "../../node/b.ts";', "machine must not import node"],
+    ["src/node/strategies/a.ts", 'import "../../protocol/wire/b.ts";', "node/strategies must not import protocol/wire"],
+    ["src/node/replication/a.ts", 'import "../../protocol/wire/b.ts";', "the host encodes messages"],
+    ["src/node/replication/a.ts", 'import "../execution/b.ts";', "without the parts that serve clients"],
+    ["src/node/execution/a.ts", 'import type { x } from "../replicated_value.ts";', "use ServingNode"],
+    ["src/node/strategies/a.ts", 'import "../../machine/timers/timer_queue.ts";', "use the Runtime"],
+    ["src/node/execution/a.ts", 'import "../../machine/run/built_ins.ts";', "use the Runtime"],
+    ["src/node/replicated_value.ts", 'import "../machine/run/runtimes.ts";', "use the Runtime"],
+    ["src/node/execution/a.ts", "const { name } = node.state.program;", "ask the Runtime"],
+    ["src/node/execution/a.ts", "node.state.query(call);", "ask the Runtime"],
+    ["src/node/replication/a.ts", "const { dataVersion } = node.state;", "ask the Runtime"],
+    ["src/node/strategies/a.ts", "update.timer;", "ask the Runtime"],
+    ["src/machine/define/a.ts", 'import "../run/scheduler.ts";', "use the Runtime"],
+    ["src/machine/run/machine_data.ts", 'import "../deploys/rollout.ts";', "use the Runtime"],
+    ["src/cli/a.ts", 'import "../machine/run/commands/execution.ts";', "use the Runtime"],
+    ["src/server/http/a.ts", 'import "../../mod.ts";', "server/http must not import mod.ts"],
     ["src/server/http/a.ts", 'import "../../node/replicated_value.ts";', "use NodeView"],
     ["src/server/http/a.ts", 'import "../host/server.ts";', "use NodeView"],
-    ["src/server/consul/a.ts", 'import "../../mod.ts";', "use NodeView"],
-    ["src/client/a.ts", 'import "../node/b.ts";', "the client knows only the protocol"],
+    ["src/server/consul/a.ts", 'import "../../node/status/health.ts";', "server/consul must not import node"],
+    ["src/client/a.ts", 'import "../node/b.ts";', "client must not import node"],
     ["src/mod.ts", 'import { x } from "./server/host/b.ts";', "mod.ts must not import server/host"],
     ["src/protocol/a.ts", "import { x } from '../server/host/b.ts';", "protocol must not import server/host"],
     ["src/sim/bugs/a.ts", 'import { x } from "../../server/host/b.ts";', "sim must not import server/host"],
-    ["src/server/host/a.ts", 'import { x } from "../../client/b.ts";', "a node runs without the client"],
+    ["src/server/host/a.ts", 'import { x } from "../../client/b.ts";', "server/host must not import client"],
     ["src/server/host/a.ts", 'import { x } from "../../sim/b.ts";', "server/host must not import sim"],
     ["src/client/a.ts", 'import { x } from "../server/host/b.ts";', "client must not import server/host"],
     ["src/client/a.ts", 'import { x } from "../cli/b.ts";', "client must not import cli"],
     ["src/paxos/instance/a.ts", 'import { x } from "../../../tests/b.ts";', "paxos/instance must not import tests"],
-    ["main.ts", 'import { x } from "./src/server/host/b.ts";', "it only starts the command line"],
+    ["main.ts", 'import { x } from "./src/server/host/b.ts";', "main.ts must not import server/host"],
     ["src/server/host/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
     ["src/sim/a.ts", 'import dns from "node:dns";', "it imports node:dns"],
     ["src/new/a.ts", "", "unknown layer new"],
