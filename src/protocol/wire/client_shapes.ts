@@ -36,6 +36,7 @@ import {
   text,
   tuple,
   unionOf,
+  type Validator,
   whole,
 } from "./shapes.ts";
 import { batchCommands, idempotencyKey, name, session } from "./entry_shapes.ts";
@@ -46,7 +47,7 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const timeoutMs = whole(0, DAY_MS);
 const requestId = text(64, 1);
 
-const request = (fields: Keys, optional?: Keys): Shape =>
+const request = (fields: Keys, optional?: Keys): Validator =>
   record({ requestId, ...fields }, { ...optional, clusterId: name });
 
 const plain = recordOf<ClientUpdate>("refuse", { value: orNull(text()), session }, {
@@ -64,7 +65,7 @@ const transaction = record({
   session: anything,
   steps: anything,
 }, { quota: anything, restores: anything });
-const plainOrTransaction: Shape = (json) =>
+const plainOrTransaction: Validator = (json) =>
   plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 
 const safeInteger = whole(0, Number.MAX_SAFE_INTEGER);
@@ -120,7 +121,7 @@ const tcpLink = openRecord<NonNullable<StatusResult["tcp"]>["links"][number]>({
   dropsLargePackets: flag,
 });
 /** A code that a later release may have added, so that the client must tolerate any text. */
-const anyCode: Shape = text();
+const anyCode: Validator = text();
 const diagnostic = openRecord<Diagnostic>({ kind: anyCode, about: orNull(name), text: text() }, {
   code: anyCode,
   next: text(),
@@ -168,7 +169,7 @@ const transfer = openRecord<TransferReport>({
   instancesBehind: whole(),
 });
 
-const response = (fields: Keys, optional?: Keys): Shape =>
+const response = (fields: Keys, optional?: Keys): Validator =>
   record({ requestId, node: name, ...fields }, { ...optional, clusterId: name }, "remove");
 const maybeText = orNull(text());
 const maybeWhole = orNull(whole());

@@ -6,7 +6,7 @@ import type { ClientRequest, ClientResponse } from "../requests.ts";
 import { clientRequest, clientResponse } from "./client_shapes.ts";
 import { peerMessage } from "./peer_shapes.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
-import { anything, listOf, openRecord, record, type Shape, text, whole } from "./shapes.ts";
+import { anything, listOf, openRecord, record, text, type Validator, whole } from "./shapes.ts";
 
 /** The first fields of every datagram from a node. */
 export interface Sender {
@@ -89,7 +89,7 @@ export function decodeDatagram(text: string): Decoded {
     const { cluster, from } = json as object as Sender;
     return { kind: "other_protocol", cluster, from, protocol: protocol ?? null };
   }
-  const [kind, shape]: readonly [Exclude<Decoded["kind"], "bad">, Shape] = "message" in json
+  const [kind, shape]: readonly [Exclude<Decoded["kind"], "bad">, Validator] = "message" in json
     ? ["peer", peerDatagram]
     : "responses" in json
     ? ["responses", responsesDatagram]

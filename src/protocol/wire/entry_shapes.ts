@@ -15,6 +15,7 @@ import {
   text,
   tuple,
   unionOf,
+  type Validator,
   variant,
   whole,
 } from "./shapes.ts";
@@ -28,17 +29,17 @@ export function replicatedRecord<T>(...fields: Fields<NoInfer<T>>): Shape<T> {
 /** A node name or storage ID. */
 export const name: Shape<string> = text(64, 1);
 
-export const idempotencyKey: Shape = (json) => idempotencyKeyError(json) && " is invalid";
+export const idempotencyKey: Validator = (json) => idempotencyKeyError(json) && " is invalid";
 const withoutKey = tuple([text()]);
 const withKey = tuple([text(), idempotencyKey]);
-const batchCommand: Shape = (json) => (Object(json).length === 2 ? withKey : withoutKey)(json);
+const batchCommand: Validator = (json) => (Object(json).length === 2 ? withKey : withoutKey)(json);
 
 export const batchCommands: Shape<readonly BatchCommand[]> = listOf(batchCommand, MAX_BATCH_CALLS);
 export const session: Shape<SessionTag> = tuple([whole(), text(16), whole()]);
 export const refusalCode: Shape<string> = text(32, 1);
 
 const key = text(MAX_KEY_UNITS);
-const refusal = replicatedRecord<Refusal>({ code: refusalCode as Shape as Shape<RefusalCode>, text: text() }, {
+const refusal = replicatedRecord<Refusal>({ code: refusalCode as Validator as Shape<RefusalCode>, text: text() }, {
   data: text(),
 });
 const reserve = whole(-(2 ** 52));

@@ -22,6 +22,7 @@ import {
   tuple,
   unionOf,
   type UnknownKeys,
+  type Validator,
   whole,
 } from "./shapes.ts";
 import { entry, holder, name, operations, refusalCode, replicatedRecord, update } from "./entry_shapes.ts";
@@ -122,7 +123,7 @@ const instance = { instanceNumber: whole() };
 const proposal = { ...instance, proposalId };
 const decided = { decidedId: orNull(proposalId) };
 
-const message = (required: Keys, optional?: Keys): Shape =>
+const message = (required: Keys, optional?: Keys): Validator =>
   record(required, { ...optional, clusterId: name }, "remove");
 
 export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clusterId">("type", message, {

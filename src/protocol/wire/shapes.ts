@@ -3,16 +3,16 @@
 
 declare const TYPE: unique symbol;
 
-/** Accepts exactly the values of `T`. A handwritten function can stand for any shape, so the compiler trusts it. */
-// deno-lint-ignore no-explicit-any
-export interface Shape<T = any> {
-  /** Returns the path and description of the first error in a value; `null` if it is valid. */
-  (json: unknown): string | null;
+/** Returns the path and description of the first error in a value; `null` if it is valid. */
+export type Validator = (json: unknown) => string | null;
+
+/** Accepts exactly the values of `T`. A plain `Validator` can stand for any shape, so the compiler trusts it. */
+export interface Shape<T> extends Validator {
   /** It exists only for the compiler. As both parameter and result, `T` can be neither wider nor narrower. */
   readonly [TYPE]?: (value: T) => T;
 }
 
-export type Keys = Readonly<Record<string, Shape>>;
+export type Keys = Readonly<Record<string, Validator>>;
 
 /** The highest allowed number. All integers up to it are exact. */
 const MAX_NUMBER = 2 ** 52;
@@ -42,7 +42,7 @@ export function oneOf<T extends string>(...texts: readonly T[]): Shape<NoInfer<T
   return (json) => texts.includes(json as T) ? null : ` must be ${texts.map((text) => `"${text}"`).join(" or ")}`;
 }
 
-export const anything: Shape = (): null => null;
+export const anything: Validator = (): null => null;
 
 export function orNull<T>(shape: Shape<T>): Shape<T | null> {
   return (json) => json === null ? null : shape(json);
@@ -62,8 +62,8 @@ export function listOf<T>(shape: Shape<T>, maxLength = Infinity): Shape<readonly
 /** A tuple whose elements after `minLength` are optional. */
 export function tuple<T extends readonly unknown[]>(
   shapes:
-    & NoInfer<unknown[] extends T ? readonly Shape[] : { readonly [K in keyof T]-?: FieldShape<T, K> }>
-    & readonly Shape[],
+    & NoInfer<unknown[] extends T ? readonly Validator[] : { readonly [K in keyof T]-?: FieldShape<T, K> }>
+    & readonly Validator[],
   minLength: number = shapes.length,
 ): Shape<T> {
   return (json) => {
@@ -88,12 +88,12 @@ export function record(
   required: Keys,
   optional: Keys = {},
   unknownKeys: UnknownKeys = "refuse",
-): Shape {
+): Validator {
   const shapes = new Map(Object.entries({ ...required, ...optional }));
   const names = Object.keys(required);
   // Fast path: senders repeat the same key order, so cache the layout of the last valid object.
   let lastNames: readonly string[] = names;
-  let lastShapes: readonly Shape[] = names.map((name) => shapes.get(name)!);
+  let lastShapes: readonly Validator[] = names.map((name) => shapes.get(name)!);
   const matchesLastLayout = (json: Record<string, unknown>): boolean => {
     let index = 0;
     for (const name in json) if (name !== lastNames[index] || lastShapes[index++]!(json[name]) !== null) return false;
@@ -122,8 +122,8 @@ export function record(
 /** A union discriminated by `key`. Each factory receives the discriminator's shape to include in its record. */
 export function variant(
   key: string,
-  shapes: Readonly<Record<string, (discriminator: Record<string, Shape>) => Shape>>,
-): Shape {
+  shapes: Readonly<Record<string, (discriminator: Record<string, Validator>) => Validator>>,
+): Validator {
   const byName = new Map(Object.entries(shapes).map(([name, make]) => [name, make({ [key]: anything })]));
   const names = [...byName.keys()].map((name) => `"${name}"`).join(", ");
   return (json) => {
@@ -158,7 +158,7 @@ export function openRecord<T>(...fields: Fields<NoInfer<T>>): Shape<T> {
 /** The union `T`, discriminated by `key`. `build` adds the `Common` fields to each case. */
 export function unionOf<T, Key extends keyof T & string, Common extends string>(
   key: Key,
-  build: (required: Keys, optional?: Keys) => Shape,
+  build: (required: Keys, optional?: Keys) => Validator,
   cases: { readonly [Case in T as Case[Key] & string]: Fields<Omit<Case, Key | Common>> },
 ): Shape<T> {
   const entries = Object.entries(cases as Record<string, Keys[]>).map(([name, [required, optional]]) =>

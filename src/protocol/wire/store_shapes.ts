@@ -23,6 +23,7 @@ import {
   text,
   tuple,
   unionOf,
+  type Validator,
   whole,
 } from "./shapes.ts";
 import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../../store/rows/row.ts";
@@ -31,13 +32,13 @@ export const MAX_NOTE_UNITS = 200;
 
 export const revision: Shape<number> = whole(0, Number.MAX_SAFE_INTEGER);
 
-function attribute(name: keyof typeof ATTRIBUTES): Shape {
+function attribute(name: keyof typeof ATTRIBUTES): Validator {
   const { isValid, expected } = ATTRIBUTES[name];
   return (json) => isValid(json) ? null : ` must be ${expected}`;
 }
 
-function attributeShapes<Name extends keyof typeof ATTRIBUTES>(names: readonly Name[]): Record<Name, Shape> {
-  return Object.fromEntries(names.map((name) => [name, attribute(name)])) as Record<Name, Shape>;
+function attributeShapes<Name extends keyof typeof ATTRIBUTES>(names: readonly Name[]): Record<Name, Validator> {
+  return Object.fromEntries(names.map((name) => [name, attribute(name)])) as Record<Name, Validator>;
 }
 
 export const leaseId: Shape<string> = attribute("lease");

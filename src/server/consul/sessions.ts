@@ -5,7 +5,7 @@ import { type HttpResponse, json, notAllowed, text } from "../http/responses.ts"
 import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
 import { MAX_LIST_BYTES, take } from "../../store/rows/listing.ts";
-import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../../protocol/wire/shapes.ts";
+import { listOf, oneOf, record, text as textShape, type Validator, whole } from "../../protocol/wire/shapes.ts";
 import { leaseId } from "../../protocol/wire/store_shapes.ts";
 import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
 import { readAs } from "./stale.ts";
@@ -25,7 +25,7 @@ const POLL_MS = 1000;
  */
 const NODE_CHECK = "serfHealth";
 
-const noChecksBut = (...allowed: string[]): Shape =>
+const noChecksBut = (...allowed: string[]): Validator =>
   listOf((check) => allowed.includes(check as string) ? null : " names a health check, which paxos lacks: use a TTL");
 const SETTINGS = record({}, {
   name: textShape(200),

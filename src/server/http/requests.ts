@@ -2,7 +2,7 @@
 import { concat } from "../../system/platform/bytes.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../store/limits.ts";
-import type { Shape } from "../../protocol/wire/shapes.ts";
+import type { Validator } from "../../protocol/wire/shapes.ts";
 import { type HttpResponse, text } from "./responses.ts";
 
 /** After an upload of this many milliseconds, its client may have given up. */
@@ -78,7 +78,7 @@ export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.par
 }
 
 /** Throws unless the data has this shape. `name` begins the message. */
-export function validate<T>(name: string, shape: Shape, data: unknown): T {
+export function validate<T>(name: string, shape: Validator, data: unknown): T {
   const problem = shape(data);
   if (problem !== null) throw new RequestError(name + problem);
   return data as T;
