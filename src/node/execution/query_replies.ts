@@ -1,7 +1,7 @@
 // Turns the runs of queries into what their clients get.
 import { withoutArgument } from "../../machine/run/call.ts";
 import { refusalOf, revealingText } from "../../machine/run/machine_errors.ts";
-import type { QueryRun } from "../../machine/run/queries/queries.ts";
+import type { QueryRun } from "../../machine/run/queries/query_run.ts";
 import type { ReadToken } from "../../protocol/requests.ts";
 import type { BatchAnswer, RefusedResult, ValueResult } from "../../protocol/responses.ts";
 import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";

@@ -18,7 +18,7 @@ import { redirectToServingPeer, refuseUntilReceived } from "./availability.ts";
 import { recordExhausted } from "../status/recent_refusals.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
-import type { QueryNews } from "../../machine/run/queries/live_queries.ts";
+import type { QueryNews } from "../../machine/run/queries/query_run.ts";
 import type { Call } from "../../machine/run/call.ts";
 
 /** A watcher that is this many instances behind gets its new position. */

@@ -5,7 +5,7 @@ import type { ReadSet } from "./read_set.ts";
 import type { SeenAnswer } from "../../../protocol/requests.ts";
 import { ReadIndex } from "./read_index.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
-import type { Queries, QueryRun } from "./queries.ts";
+import type { QueryNews, QueryRun, QueryWaiter } from "./query_run.ts";
 
 /** Minimum time between two rounds of query runs, so that the changes within it cause only one run of each query. */
 const COALESCE_MS = 25;
@@ -20,14 +20,6 @@ const LINGER_MS = 5000;
 export const MAX_LIVE_WEIGHT = 32_000_000;
 /** Roughly the bytes that a key or a range takes in the index, besides its text. */
 const READ_WEIGHT = 250;
-
-/**
- * What wakes a watcher. With `over_limit`, this node cannot hold the live query, and with `unsure`, it cannot tell
- * which answer is right. In both cases, the client must get the answer with an ordinary read.
- *
- * @internal
- */
-export type QueryNews = QueryRun | "over_limit" | "unsure";
 
 interface QueryWatcher {
   readonly seen: SeenAnswer;
@@ -60,7 +52,7 @@ export class LiveQueries {
 
   constructor(
     private readonly node: RuntimeNode,
-    private readonly queries: Pick<Queries, "add">,
+    private readonly queries: { add(call: Call, waiter: QueryWaiter): void },
   ) {}
 
   get isEmpty(): boolean {

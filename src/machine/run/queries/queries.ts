@@ -1,7 +1,6 @@
 import { setBounded } from "../../../common/bounded_map.ts";
 import { InFlightMap } from "../../../common/in_flight_map.ts";
 import { OPEN_ID, TCP_ID_SUFFIX } from "../../../protocol/requests.ts";
-import type { QueryPosition } from "../../../protocol/responses.ts";
 import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../../store/limits.ts";
 import { type Refusal, RefusalError } from "../../../store/refusals.ts";
 import { Call } from "../call.ts";
@@ -9,19 +8,11 @@ import { nameOf } from "../call_names.ts";
 import { describeThrown, describeWithoutValues, refusalOf } from "../machine_errors.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
 import type { Scheduler } from "../scheduler.ts";
-import { SLOW_MS, type TimedQuery, type TimeLimit } from "../time_limit.ts";
+import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
 import { AnswerCopy } from "./answer_copy.ts";
 import { LiveQueries } from "./live_queries.ts";
+import type { QueryRun, QueryWaiter, Requester } from "./query_run.ts";
 import { ReadSet } from "./read_set.ts";
-
-/** The client that waits for a query. */
-interface Requester {
-  readonly address: string;
-  readonly requestId: string;
-  readonly token?: string | undefined;
-  /** Set if its queries need no time limit and no crash marker. */
-  readonly isUnguarded?: boolean;
-}
 
 /** Maximum number of a token's queries that wait for their turn. */
 const MAX_WAITING = 4096;
@@ -40,32 +31,6 @@ const LOG_INTERVAL_MS = 10_000;
 const MAX_NAMES = 1000;
 /** A query that takes longer on average gains little from a batch, and would delay the others in it. */
 const MAX_QUICK_MS = 1;
-
-/** @internal */
-export interface QueryRun extends TimedQuery {
-  /** Set if `screen` has refused the query. */
-  readonly refusal?: Refusal | null | undefined;
-  /** If the query has not failed, and this has `json`, that is the answer instead of `text`. */
-  readonly copy: AnswerCopy | undefined;
-  /** What it has read, if a live query needs to know. */
-  readonly reads: ReadSet | undefined;
-  readonly ranAt: QueryPosition;
-}
-
-/**
- * A request, or a live query, that waits for runs.
- *
- * @internal
- */
-export interface QueryWaiter {
-  /** A `batch` takes long answers as copies, and does not wait for an account that is slow. */
-  readonly kind: "single" | "batch" | "live";
-  readonly requester?: Requester;
-  /** Called when a query's turn has come. The query runs only if this returns `true` for one of its waiters. */
-  isWaiting(): boolean;
-  /** Gets `null` if the query was no longer wanted, or would have had to wait. */
-  done(run: QueryRun | null, position: number): void;
-}
 
 /** One query that has yet to run. `position` is its place in the waiter's request. */
 interface Job {
