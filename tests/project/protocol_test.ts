@@ -11,11 +11,13 @@ import { assert, assertEquals } from "../assert.ts";
 import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { blocksOf, read } from "../support/documents.ts";
-import { HANG_MS, until } from "../support/until.ts";
+import { until } from "../support/until.ts";
 import { signedProtectionOf } from "../system/security/secrets.ts";
 
 const PAGE = "src/docs/internals/protocol.md";
 const CONVERSATION = "tests/protocol/conversation.txt";
+/** Far longer than any reply takes on a busy host. A wrong example fails only after this time. */
+const REPLY_MS = 10_000;
 
 /** One datagram of an example exchange. */
 interface Line {
@@ -36,11 +38,12 @@ function conversations(): Line[][] {
 
 /**
  * Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums.
+ * It also removes the tab before an entry, which a reader could not see.
  */
 const comparable = (text: string): string =>
   text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
     .replace(/"program":"[^"]*"/, '"program":""').replace(/,"saveMs":\d+/, "").replace(/,"capacity":\[.*?\]/, "")
-    .replace(/,"space":\{.*?\}/, "")
+    .replace(/,"space":\{.*?\}/, "").replace("\t", "")
     .replace(/,"checksum":\{.*?\}(,"earlierChecksums":\[.*?\]\])?/, "");
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */
@@ -103,11 +106,11 @@ class Conversation implements AsyncDisposable {
   /** Waits for A to send this datagram. */
   async expect({ to, text }: Line): Promise<void> {
     const timeout = setTimeout(
-      () =>
-        this.#nextDatagram.reject(
-          new Error(`expected A to send ${text}, but it sent ${JSON.stringify(this.#received)}`),
-        ),
-      HANG_MS,
+      () => {
+        const sent = new Set(this.#received.filter((line) => line.to === to).map((line) => line.text));
+        this.#nextDatagram.reject(new Error(`expected A to send\n${text}\nbut it sent\n${[...sent].join("\n")}`));
+      },
+      REPLY_MS,
     );
     while (!this.#received.some((line) => line.to === to && line.text === comparable(text))) {
       this.#nextDatagram = Promise.withResolvers();
