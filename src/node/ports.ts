@@ -148,8 +148,8 @@ export type Effect =
   | { readonly kind: "set_timer"; readonly name: string; readonly delayMs: number }
   | { readonly kind: "cancel_timer"; readonly name: string }
   /**
-   * This node has learned what an instance chose. The results are those of its operations. `beforeSave` means that other
-   * nodes know the decision too.
+   * This node has learned what an instance chose. The results are those of its operations. `beforeSave` means that
+   * other nodes know the decision too.
    */
   | {
     readonly kind: "chosen";

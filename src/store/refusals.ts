@@ -3,7 +3,11 @@
 // towards their limit, so a change of either changes the protocol.
 import type { StepFailure } from "./steps.ts";
 
-/** The codes, each with the `cause` and the `kind` that clients get for it. */
+/**
+ * The codes, each with the `cause` and the `kind` that clients get for it.
+ *
+ * @internal
+ */
 const CODES = {
   /** A step of a transaction has failed. */
   step: ["condition", "refusal"],

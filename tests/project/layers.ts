@@ -299,7 +299,7 @@ function checkImport(path: string, specifier: string): string | null {
   const from = layerOf(path);
   const to = layerOf(target);
   if (from !== to && !LAYERS[from]?.includes(to)) return `${from} must not import ${to} (${specifier})`;
-  if (!mayImportMachine(path, target)) return `it imports ${target}: use the Runtime`;
+  if (!mayImportMachine(path, target)) return `it imports ${target}: use the runtime`;
   const [source, imported] = [path, target].map((file) => file.replace(/^src\//, ""));
   const rule = FORBIDDEN.find(([from, to]) => from.test(source!) && to.test(imported!));
   return rule === undefined ? null : `it must not import ${target}: ${rule[2]}`;
@@ -307,7 +307,7 @@ function checkImport(path: string, specifier: string): string | null {
 
 function checkToken(path: string, layer: string, { text }: Token, before?: Token, beforeThat?: Token): string | null {
   const owner = before?.text === "." ? beforeThat?.text : undefined;
-  if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the Runtime`;
+  if (bypassesRuntime(path, text, owner)) return `it uses ${text}: ask the runtime`;
   if (PURE.includes(layer)) {
     if (["async", "await", "Date", "Temporal"].includes(text)) return `${text} in a pure layer`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";

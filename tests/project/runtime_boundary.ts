@@ -1,4 +1,4 @@
-// The node and its strategies know users' code only as a `Runtime`.
+// The node and its strategies know users' code only as a `MachineRuntime`.
 
 const MACHINE = "src/machine/";
 
@@ -7,21 +7,20 @@ const MACHINE = "src/machine/";
  * They also serve clients and tools, so they cannot use a runtime.
  */
 const RUNTIME_FILES: readonly RegExp[] = [
-  /^run\/(\w*runtime\w*|background_work|call_counts|call_parts|maintenance|reports|scheduler|time_\w+)\.ts$/,
+  /^run\/(\w*runtime\w*|background_work|call_counts|maintenance|reports|scheduler|time_\w+)\.ts$/,
   /^run\/commands\/(combined_outputs|entry_\w+|execution|reservation|speculation)\.ts$/,
   /^run\/queries\/(?!read_set\.ts)/,
   /^deploys\/(?!(bound_calls|build_id|data_version|deploy_record|layout)\.ts)/,
-  /^indexes\/(index_health|index_report|indexer|schema_checks)\.ts$/,
+  /^indexes\/(index_health|indexer|schema_checks)\.ts$/,
   /^timers\/timer_(audit|queue|report)\.ts$/,
 ];
 
 /** Who may import these files, although it is the node or they belong to the runtime. */
 const ENTRANCES: Readonly<Record<string, RegExp>> = {
-  "run/runtime.ts": /^src\/node\//,
+  "run/machine_runtime.ts": /^src\/node\/(?!strategies\/|flow\/)/,
   "run/runtime_node.ts": /^src\/(node\/|mod\.ts)/,
-  "run/runtimes.ts": /^src\/node\/execution\/execution\.ts$/,
   // A node without peers starts only once it has migrated.
-  "run/machine_runtime.ts": /^src\/embed\//,
+  "deploys/rollout.ts": /^src\/embed\//,
   // The node owns the state, but may use only what a `ChainState` has.
   "run/machine_state.ts": /^src\/node\/(context|replicated_value)\.ts$/,
   // The type of what `createMachine` returns.
@@ -36,6 +35,8 @@ const ENTRANCES: Readonly<Record<string, RegExp>> = {
 
 /** The members that `MachineState` adds to `ChainState` to reach the machine. */
 const MACHINE_MEMBERS = /^(program|data|indexes|query)$/;
+/** The members of `MachineRuntime` that are public only for its own parts and the simulator. */
+const RUNTIME_PARTS = /^(timeLimit|rollout|background|timerAudit)$/;
 const RUNTIME_ONLY = /^(policyOf|dataVersion|changedIn)$/;
 const HIDDEN_FROM_STRATEGIES = /^(timer|outputs|machine|createMachine|runWithin)$/;
 
@@ -59,5 +60,6 @@ export function mayImportMachine(path: string, target: string): boolean {
 export function bypassesRuntime(path: string, name: string, owner?: string): boolean {
   if (!isBesideRuntime(path)) return false;
   if (owner === "state" && MACHINE_MEMBERS.test(name)) return true;
-  return RUNTIME_ONLY.test(name) || (path.startsWith("src/node/strategies/") && HIDDEN_FROM_STRATEGIES.test(name));
+  if (RUNTIME_PARTS.test(name) || RUNTIME_ONLY.test(name)) return true;
+  return path.startsWith("src/node/strategies/") && HIDDEN_FROM_STRATEGIES.test(name);
 }

@@ -21,6 +21,8 @@ import { TimerAudit } from "../timers/timer_audit.ts";
 import { TrialLog } from "../deploys/build_trial.ts";
 import { isMigration } from "./maintenance_updates.ts";
 
+export type { Selection };
+
 /**
  * Runs a machine: its calls, timers, maintenance and deploys. It is all that a node knows about running users' code.
  *

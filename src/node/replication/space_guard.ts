@@ -1,6 +1,5 @@
 import type { Hello } from "../../protocol/messages.ts";
-import type { Selection } from "../../machine/run/commands/command_runner.ts";
-import type { Item } from "../../machine/run/commands/entry_run.ts";
+import type { Selection } from "../../machine/run/machine_runtime.ts";
 import { isInvocation, stepsOf, type Update } from "../../store/operations.ts";
 import type { Refusal } from "../../store/refusals.ts";
 import { COMMAND_RESERVE_BYTES, MAX_MACHINE_RESULT_BYTES } from "../../store/limits.ts";
@@ -155,7 +154,7 @@ export class SpaceGuard {
     return { items, maxBytes, spaceLimit, refusalToSave };
   }
 
-  #screen(updates: readonly Update[], near: readonly LowResource[]): Item[] {
+  #screen(updates: readonly Update[], near: readonly LowResource[]): Selection["items"] {
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
     const growths = [...scales].map((isMemory) => new Growth(this.node.state.contents, isMemory));
     let added = 0;

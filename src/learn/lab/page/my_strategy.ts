@@ -26,6 +26,6 @@ export default class MyNode extends Synchronization(ReplicatedValue) {
 
   /** Whether an accepted value, an update or a read is waiting for the current instance. */
   get isUndecided(): boolean {
-    return this.paxos.acceptor.acceptedId !== null || this.nextEntry() !== null || this.execution.reads.wantDecision;
+    return this.isDecisionNeeded;
   }
 }

@@ -4,7 +4,6 @@ import { endOfDue, paddedTime, TIME_DIGITS } from "../../timers/timer_rows.ts";
 import type { MaintenanceCall, Output, Write } from "../../../store/operations.ts";
 import { tryParse } from "../../../common/json.ts";
 import { MAX_KEYS } from "../../../store/limits.ts";
-import { failed } from "./outputs.ts";
 import { kindOfCode, REFUSALS } from "../../../store/refusals.ts";
 import { valueBytes } from "../../../store/sizes.ts";
 import type { Item, Keys, Program } from "../../program.ts";
@@ -59,20 +58,20 @@ export class KeptAnswers {
     if (kept !== undefined) {
       const { call, exact, result, refusal, data, version } = Object(tryParse(kept[1]));
       if (Number.isInteger(version) && !this.#meansTheSameIn(version, given)) {
-        return failed(REFUSALS.keyAnswered(version));
+        return { writes: [], failure: REFUSALS.keyAnswered(version) };
       }
       const own = fingerprintOf(given);
       if (call !== own.call || (exact !== undefined && exact !== own.exact)) {
-        return failed(REFUSALS.keyReused());
+        return { writes: [], failure: REFUSALS.keyReused() };
       }
       // The types are checked because a restore can write any value, and peers drop an entry whose output is malformed.
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
-      return failed({ code: "machine", text: refusal, ...(typeof data === "string" && { data }) });
+      return { writes: [], failure: { code: "machine", text: refusal, ...(typeof data === "string" && { data }) } };
     }
     // Answers may fill half the quota, and a token may use only as much as is still free of that half. A single token
     // thus gets a quarter of the quota, which leaves space for other tokens.
     const [total = 0, own = 0] = usageKeysOf(id).map((key) => Number(this.rows.get(key)?.[1] ?? 0));
-    return own >= this.quota / 2 - total ? failed(REFUSALS.answersFull(own, given.token)) : null;
+    return own >= this.quota / 2 - total ? { writes: [], failure: REFUSALS.answersFull(own, given.token) } : null;
   }
 
   /** Returns whether the command and its answer have the same shape in another version. */

@@ -141,11 +141,11 @@ export class Speculation {
     const refusal = refusalOf(error);
     const name = nameOf(callOf(call));
     // A `CallError` hides the reason of a bug, so the library's own errors, as for a misfit, belong in the log too.
-    const bug = markOf(error).code === "machine_failed" ? `${name}: ${refusal.text}` : describeBuiltInError(error);
-    if (bug !== null) {
+    const mistake = markOf(error).code === "machine_failed" ? `${name}: ${refusal.text}` : describeBuiltInError(error);
+    if (mistake !== null) {
       const subject = `the state machine has made a mistake in instance ${instanceNumber}`;
       const redactedText = `${subject}: ${name}: ${describeWithoutValues(error)}`;
-      out.put({ kind: "trouble", text: `${subject}: ${bug}`, redactedText });
+      out.put({ kind: "trouble", text: `${subject}: ${mistake}`, redactedText });
     }
     // Only an operator sees the refusal of a timer, so that one gets the full description of the error. A client must
     // not learn the causes that an error wraps.
