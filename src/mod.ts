@@ -174,13 +174,21 @@ export type { Hello, PeerProgress, Progress, StateChecksum } from "./protocol/he
 export type {
   Applicant,
   ChainMessage,
+  ConflictMessage,
+  FetchMessage,
+  ForwardMessage,
+  HelloMessage,
   JoinMessage,
   LeaseView,
+  OverlongMessage,
   Place,
+  SliceMessage,
+  SlowRunMessage,
   SnapshotMessage,
   SyncMessage,
 } from "./protocol/messages.ts";
-export type { Position, PositionMessage, PositionRequestMessage } from "./protocol/positions.ts";
+export type { FlowMessage } from "./protocol/chunks.ts";
+export type { PollMessage, Position, PositionMessage, PositionRequestMessage } from "./protocol/positions.ts";
 export type {
   AdvanceRequest,
   ChangesRequest,
@@ -213,6 +221,7 @@ export type {
   UpdatesResult,
   ValueResult,
 } from "./protocol/responses.ts";
+export type { MachineState } from "./machine/run/machine_state.ts";
 export type { RuntimeOptions } from "./machine/run/runtime_node.ts";
 export type { Steppable } from "./node/effect_loop.ts";
 export type { LeaseGuard } from "./node/membership/lease_guard.ts";

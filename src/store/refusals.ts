@@ -3,11 +3,7 @@
 // towards their limit, so a change of either changes the protocol.
 import type { StepFailure } from "./steps.ts";
 
-/**
- * The codes, each with the `cause` and the `kind` that clients get for it.
- *
- * @internal
- */
+/** The codes, each with the `cause` and the `kind` that clients get for it. */
 const CODES = {
   /** A step of a transaction has failed. */
   step: ["condition", "refusal"],
@@ -53,7 +49,11 @@ const CODES = {
 
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
 
-/** The kinds of refusal. */
+/**
+ * The kinds of refusal.
+ *
+ * @internal
+ */
 export type RefusalCode = keyof typeof CODES;
 
 /** Returns the cause that clients get. A node with a later release may have sent a code that is unknown here. */
