@@ -6,7 +6,6 @@ import { type Files, layerOf, misordered, PURE, violations, warnings } from "./l
 /** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
 const ONE_JOB = [
   "client/jobs/job.ts",
-  "store/chain_state.ts",
   "server/host/server.ts",
   "sim/storms/liveness.ts",
   "sim/world/host.ts",
@@ -66,7 +65,7 @@ Deno.test("the layer check rejects imports from forbidden layers", () => {
     ["src/node/execution/a.ts", 'import type { x } from "../replicated_value.ts";', "use ServingNode"],
     ["src/node/strategies/a.ts", 'import "../../machine/timers/timer_queue.ts";', "use the runtime"],
     ["src/node/execution/a.ts", 'import "../../machine/run/built_ins.ts";', "use the runtime"],
-    ["src/node/replicated_value.ts", 'import "../machine/run/commands/execution.ts";', "use the runtime"],
+    ["src/node/replicated_value.ts", 'import "../machine/run/commands/command_runner.ts";', "use the runtime"],
     ["src/node/execution/a.ts", "const { name } = node.state.program;", "ask the runtime"],
     ["src/node/execution/a.ts", "node.state.query(call);", "ask the runtime"],
     ["src/node/replication/a.ts", "const { dataVersion } = node.state;", "ask the runtime"],
@@ -74,7 +73,7 @@ Deno.test("the layer check rejects imports from forbidden layers", () => {
     ["src/node/strategies/a.ts", "update.timer;", "ask the runtime"],
     ["src/machine/define/a.ts", 'import "../run/scheduler.ts";', "use the runtime"],
     ["src/machine/run/machine_data.ts", 'import "../deploys/rollout.ts";', "use the runtime"],
-    ["src/cli/a.ts", 'import "../machine/run/commands/execution.ts";', "use the runtime"],
+    ["src/cli/a.ts", 'import "../machine/run/commands/command_runner.ts";', "use the runtime"],
     ["src/server/http/a.ts", 'import "../../mod.ts";', "server/http must not import mod.ts"],
     ["src/server/http/a.ts", 'import "../../node/replicated_value.ts";', "use NodeView"],
     ["src/server/http/a.ts", 'import "../host/server.ts";', "use NodeView"],
@@ -113,10 +112,12 @@ Deno.test("the layer check accepts imports from allowed layers", () => {
 
 Deno.test("the layer check lets the client and the machine library use the node's types, but not load it", () => {
   const check = (source: string) =>
-    violations(new Map([["src/client/client.ts", 'import "../system/net/a.ts";'], ["src/system/net/a.ts", source]]));
+    violations(
+      new Map([["src/client/client.ts", 'import "../system/config/a.ts";'], ["src/system/config/a.ts", source]]),
+    );
   assertEquals(check('import type { B } from "../../node/b.ts";'), []);
   assertEquals(check('import { b } from "../../node/b.ts";'), [
-    "src/system/net/a.ts:1: it loads src/node/b.ts into users' programs",
+    "src/system/config/a.ts:1: it loads src/node/b.ts into users' programs",
   ]);
 });
 

@@ -48,7 +48,7 @@ import { changeIn, RelayRequests } from "./relay_requests.ts";
 import { GroupCommit } from "./group_commit.ts";
 import type { Resolving } from "../../paxos/strategies/resolution.ts";
 import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
-import { SLOWEST_BYTES_PER_MS } from "../replication/whole_updates.ts";
+import { Load } from "./load.ts";
 
 /** What `StableLeader` adds to a node. */
 export interface Leading {
@@ -58,14 +58,6 @@ export interface Leading {
   forwardsTo(): string | null;
 }
 
-/** A cluster is under load once this many entries with updates were chosen within the load window. */
-const LOAD_ENTRIES = 4;
-/** The default length of that window on a network without delay. */
-const LOAD_WINDOW_MS = 400;
-/** The window grows by this many round trips for each entry, or a distant cluster could never be under load. */
-const ROUND_TRIPS_PER_ENTRY = 3;
-/** The most time that is allowed for an entry with a large update, which takes long to save on a slow host. */
-const LARGE_ENTRY_MS = 1000;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
 /**
@@ -101,8 +93,6 @@ const USUAL_WAIT_DECAY = 0.98;
 export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>(Base: B): B & Constructor<Leading> {
   return class StableLeader extends GroupCommit(DistinguishedLearner(SingleRoundTrip(Base), true)) implements Leading {
     declare readonly out: Outbox<TimerName>;
-    /** When the latest entries with updates were chosen, oldest first. */
-    #chosenAtMs: number[] = new Array(LOAD_ENTRIES).fill(-Infinity);
     /** The peer that has proposed most recently; `null` if that is this node, or if the peer took too long. */
     #leader: string | null = null;
     /** The instance in which each update was last forwarded to that peer. */
@@ -125,22 +115,11 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
     #learners: readonly string[] = [];
     /** For each peer that has forwarded updates, when it will have stopped waiting. */
     readonly #waitsUntilMs = new Map<string, number>();
+    readonly #load = new Load(this);
     readonly #relay = new RelayRequests(this);
 
     isUnderLoad(): boolean {
-      const beyondMs = this.env.now() - this.#chosenAtMs[0]! - (this.settings.loadWindowMs ?? LOAD_WINDOW_MS);
-      if (beyondMs < 0) return true;
-      const { quorumMs } = this.membership.heartbeats.roundTrips;
-      return beyondMs < LOAD_ENTRIES * (ROUND_TRIPS_PER_ENTRY * quorumMs + this.#largeEntryMs);
-    }
-
-    /**
-     * How much longer an entry may take while large updates wait. A few of them a second can use up a host, and in a
-     * duel each would be saved several times.
-     */
-    get #largeEntryMs(): number {
-      const { sizes, replication: { proposals: { bytes, size } } } = this;
-      return bytes > size * sizes.entry ? Math.min(bytes / SLOWEST_BYTES_PER_MS, LARGE_ENTRY_MS) : 0;
+      return this.#load.isHigh;
     }
 
     get #mayHaveLeader(): boolean {
@@ -283,7 +262,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
         ? BUSY_WAIT.roundTrips * roundTripMs + BUSY_WAIT.usualWaits * this.#usualWaitMs
         : IDLE_WAIT.roundTrips * roundTripMs + IDLE_WAIT.saves * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
       const ownMs = OWN_SAVES * (heartbeats.saveTimes.ownMs ?? 0);
-      const maxMs = FORWARD_RESENDS * resendMs + this.#largeEntryMs;
+      const maxMs = FORWARD_RESENDS * resendMs + this.#load.largeEntryMs;
       out.setTimer("forward", Math.min(FORWARD_BACKOFFS * backoffMinMs + leaderMs, maxMs) + ownMs);
     }
 
@@ -354,7 +333,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
 
     override learn(entry: Entry): void {
       const { promisedEarlier, replication: { proposals, proposals: { size, forwarded } } } = this;
-      if (entry.operations !== undefined) this.#countEntry();
+      if (entry.operations !== undefined) this.#load.countEntry();
       super.learn(entry);
       // Without load, no next accept will carry the decision to the watchers.
       if (promisedEarlier && !this.isUnderLoad()) this.#awaitedBy = "all";
@@ -368,15 +347,10 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
     override catchUp(from: string, message: SnapshotMessage): void {
       const { size } = this.replication.proposals;
       // A node that cannot keep up sees the load only in snapshots.
-      if (message.instanceNumber > this.instanceNumber) this.#countEntry();
+      if (message.instanceNumber > this.instanceNumber) this.#load.countEntry();
       super.catchUp(from, message);
       if (this.replication.proposals.size < size) this.#stopWaiting();
       this.#relay.advanced(size);
-    }
-
-    #countEntry(): void {
-      this.#chosenAtMs.shift();
-      this.#chosenAtMs.push(this.env.now());
     }
 
     override timerFired(name: TimerName): void {
@@ -387,8 +361,7 @@ export function StableLeader<B extends Constructor<ReplicatedValue & Resolving>>
       }
       if (name !== "forward") return;
       this.#stopWaiting();
-      const { acceptor } = this.paxos;
-      if (this.nextEntry() === null && acceptor.acceptedId === null && !this.execution.reads.wantDecision) return;
+      if (!this.isDecisionNeeded) return;
       this.#hasTimedOut = true;
       this.#follow(null);
       this.decisionWanted();

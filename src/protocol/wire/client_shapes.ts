@@ -3,22 +3,14 @@
 import { MAX_PARTS } from "../../store/rows/listing.ts";
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { Decision } from "../status_reports.ts";
-import type { Diagnostic } from "../diagnostic.ts";
 import type {
   BatchAnswer,
-  CapacityReport,
   ClientRequest,
   ClientResponse,
   ClientUpdate,
-  PeerReport,
   QueryPosition,
   RefusedResult,
-  SecretsReport,
   SeenAnswer,
-  StaleKeyClient,
-  StatusResult,
-  TransferReport,
-  VersionReport,
 } from "../requests.ts";
 import { MAX_BATCH_CALLS, MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../../store/limits.ts";
 import {
@@ -41,6 +33,7 @@ import {
 } from "./shapes.ts";
 import { batchCommands, idempotencyKey, name, session } from "./entry_shapes.ts";
 import { member, predecessors, proposalId } from "./peer_shapes.ts";
+import { anyCode, capacity, diagnostic, machine, peer, rules, secrets, tcpLink, transfer } from "./status_shapes.ts";
 import { detailedLease, keyChange, leaseId, quota, revision, row, steps, usage } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -111,63 +104,6 @@ const decision = openRecord<Decision>({
   promises: orNull(listOf(openRecord({ acceptor: name, acceptedId: orNull(proposalId) }))),
   promisedEarlier: flag,
 }, { description: text() });
-const peer = openRecord<PeerReport>({ name, heardMs: orNull(finite), answers: orNull(flag) });
-const tcpLink = openRecord<NonNullable<StatusResult["tcp"]>["links"][number]>({
-  name,
-  address: text(),
-  connects: orNull(flag),
-}, {
-  reason: text(),
-  dropsLargePackets: flag,
-});
-/** A code that a later release may have added, so that the client must tolerate any text. */
-const anyCode: Validator = text();
-const diagnostic = openRecord<Diagnostic>({ kind: anyCode, about: orNull(name), text: text() }, {
-  code: anyCode,
-  next: text(),
-});
-
-const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
-const rules = openRecord<VersionReport>(versions);
-const machine = openRecord<NonNullable<StatusResult["machine"]>>({ name: text(100), ...versions }, {
-  file: openRecord({
-    version: whole(1),
-    oldest: whole(1),
-    indexes: record({}, {}, "keep"),
-    steps: listOf(openRecord({ id: text() })),
-  }, { derived: flag }),
-  serving: flag,
-  migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
-    uses: listOf(text()),
-    total: whole(),
-  }),
-});
-const staleKeyClient = openRecord<StaleKeyClient>({
-  host: text(),
-  fingerprint: text(),
-  signs: flag,
-  heardMs: finite,
-});
-const secrets = openRecord<SecretsReport>({
-  fingerprints: listOf(text()),
-  allowsSigned: flag,
-  stragglers: listOf(staleKeyClient),
-});
-const capacity = listOf(openRecord<CapacityReport>({
-  resource: text(),
-  level: text(),
-  limitBytes: whole(),
-  neededBytes: whole(),
-  neededAtQuotaBytes: whole(),
-}, { freeBytes: whole() }));
-const transfer = openRecord<TransferReport>({
-  from: name,
-  keys: whole(),
-  bytes: whole(),
-  totalKeys: whole(),
-  totalBytes: whole(),
-  instancesBehind: whole(),
-});
 
 const response = (fields: Keys, optional?: Keys): Validator =>
   record({ requestId, node: name, ...fields }, { ...optional, clusterId: name }, "remove");

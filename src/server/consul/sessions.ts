@@ -10,7 +10,8 @@ import { leaseId } from "../../protocol/wire/store_shapes.ts";
 import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
 import { readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
-import type { Access, LeaseViewer, Route } from "../http/access/access.ts";
+import type { Access, Route } from "../http/access/access.ts";
+import type { LeaseViewer } from "../http/access/leases.ts";
 import { parseSessionNote } from "../../system/security/lease_owner.ts";
 
 /** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */

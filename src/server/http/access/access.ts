@@ -3,7 +3,7 @@ import type { Token } from "../../../system/security/token.ts";
 import { isCommand, isQuery } from "../../../machine/run/call.ts";
 import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import type { Command } from "../../../store/state_machine.ts";
-import type { KeyLease, KeyLeaseDetails, Step } from "../../../store/steps.ts";
+import type { Step } from "../../../store/steps.ts";
 import { hasMachine, type Target } from "../node_view.ts";
 import type { RequestTarget } from "../request_target.ts";
 import { type HttpRequest, type Requester, RequestError } from "../requests.ts";
@@ -11,7 +11,7 @@ import { type HttpResponse, TRY_AGAIN } from "../responses.ts";
 import { MAX_WAIT_MS, type Release } from "../pool.ts";
 import { NotSent } from "./token_limits.ts";
 import { OTHERS } from "../shares.ts";
-import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
+import type { StoreOptions } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
 import {
   covers,
@@ -21,8 +21,6 @@ import {
   keyOfCall,
   keysOfCalls,
   type LeaseStep,
-  type LeaseUse,
-  mayUseLease,
   missingLease,
   namesLease,
   type Right,
@@ -30,6 +28,7 @@ import {
   withOwner,
 } from "./rights.ts";
 import type { Gate } from "./gate.ts";
+import { type LeaseViewer, mayUse, readLease, viewerFor } from "./leases.ts";
 import { pauseOptions } from "./paused_calls.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
@@ -48,14 +47,6 @@ export interface Caller extends Pick<AuditRecord, "from" | "path"> {
   readonly requester?: Requester;
 }
 
-export type Leases = readonly (KeyLease & KeyLeaseDetails)[];
-
-export interface LeaseViewer {
-  /** Viewers with the same ID see the same leases. */
-  readonly id: string;
-  readonly shown: (leases: Leases) => Leases;
-}
-
 interface Written {
   readonly outcome: "chosen" | "not_chosen" | "unknown" | "redirected";
   readonly reason?: string | null;
@@ -64,7 +55,6 @@ interface Written {
 }
 
 const NO_TARGETS: readonly Target[] = [];
-const NO_KEYS: ReadonlySet<string> = new Set();
 
 /**
  * The rights of one request. A route gets the store only by saying what it wants there, and each such method throws a
@@ -165,13 +155,7 @@ export class Access {
   viewer(): LeaseViewer {
     const token = this.authenticate();
     if (this.may("read", EVERY_KEY)) return { id: "", shown: (leases) => leases };
-    const isReadable = (key: string): boolean => covers(token, "read", { key });
-    return {
-      id: JSON.stringify([token.name, token.read, token.write]),
-      shown: (leases) =>
-        leases.filter((lease) => this.#mayUse(token, "read", lease))
-          .map((lease) => lease.keys ? { ...lease, keys: lease.keys.filter(isReadable) } : lease),
-    };
+    return viewerFor(token, this.#gate.store);
   }
 
   read(...targets: readonly Target[]): StoreOptions {
@@ -313,30 +297,19 @@ export class Access {
    * that step.
    */
   async #requireLeases(steps: readonly Step[]): Promise<LeaseStep | null> {
+    const { store } = this.#gate;
     const granted = new Set<string>();
     for (const step of steps.filter(namesLease)) {
       // A lease that this transaction grants needs no check: if its ID is taken, the transaction fails at the grant.
       if (step.op === "grant") granted.add(step.lease);
       if (granted.has(step.lease)) continue;
-      const lease = this.#gate.store.node.state.store.lease(step.lease) ?? await this.#readLease(step.lease);
+      const lease = store.node.state.store.lease(step.lease) ?? await readLease(store, step.lease);
       if (lease === undefined) return step;
       const use = step.op === "set" ? "attach keys to" : step.op === "renew" ? "renew" : "end";
-      if (this.#mayUse(this.authenticate(), use, lease)) continue;
+      if (mayUse(this.authenticate(), use, lease, store)) continue;
       this.forbid(`${use} lease ${lease.id}`, "it has not granted that lease", audited(step));
     }
     return null;
-  }
-
-  /** Reads a lease linearizably, because this node may not have learned of its grant yet. */
-  async #readLease(lease: string): Promise<KeyLease | undefined> {
-    const found = await this.#gate.store.client.kv.leases({ lease, timeoutMs: TIMEOUT_MS });
-    if (found.outcome === "value") return found.leases[0];
-    throw new RequestError(`this node cannot tell who owns lease ${lease}: ${found.reason}`, 503, TRY_AGAIN);
-  }
-
-  #mayUse(token: Token, use: LeaseUse, lease: KeyLease): boolean {
-    const keys = this.#gate.store.node.state.store.contents.keysByLease.get(lease.id) ?? NO_KEYS;
-    return mayUseLease(token, use, lease, keys);
   }
 
   #refuse(refusal: RequestError, steps: readonly AuditedStep[] = []): never {

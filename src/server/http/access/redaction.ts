@@ -3,7 +3,8 @@ import type { StatusResult } from "../../../protocol/requests.ts";
 import { jsonBytes } from "../../../store/limits.ts";
 import { MAX_LIST_BYTES } from "../../../store/rows/listing.ts";
 import { publicStatus } from "../findings.ts";
-import type { Access, Leases, LeaseViewer } from "./access.ts";
+import type { Access } from "./access.ts";
+import type { Leases, LeaseViewer } from "./leases.ts";
 import { EVERY_KEY } from "./rights.ts";
 
 interface LeasePage {
