@@ -18,9 +18,8 @@ import { Outbox, type TimerName } from "./outbox.ts";
 import type { Effect, Env, Input, NodeOptions, Settings } from "./ports.ts";
 import type { Links } from "./replication/links.ts";
 import { Replication } from "./replication/replication.ts";
-import { SLOWEST_BYTES_PER_MS, wholeUpdateBytes } from "./replication/whole_updates.ts";
+import { longestDelayMs, usualDelayMs } from "./replication/whole_updates.ts";
 import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
-import { USUAL_BYTES_PER_MS } from "../store/limits.ts";
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface ReplicatedValue {
@@ -134,12 +133,12 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
   override get roundTripMs(): number {
     const quorumMs = Math.max(this.membership.heartbeats.roundTrips.quorumMs, this.links?.roundTripMs ?? 0);
-    return quorumMs + wholeUpdateBytes(this) / USUAL_BYTES_PER_MS;
+    return quorumMs + usualDelayMs(this);
   }
 
   /** The retransmission timeout, which grows with the round trip and with a large entry. */
   override get resendMs(): number {
-    return this.membership.heartbeats.roundTrips.resendMs + wholeUpdateBytes(this) / SLOWEST_BYTES_PER_MS;
+    return this.membership.heartbeats.roundTrips.resendMs + longestDelayMs(this);
   }
 
   /** Backs off, but never to less than `resendMs`. */
@@ -257,7 +256,6 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     this.replication.start();
     this.execution.skipped();
     this.membership.start();
-    this.offerSoon();
     super.start();
   }
 
@@ -275,8 +273,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     if (!membership.machines.understands(from, message)) return out.drop(`${message.type}: of another state machine`);
     if ("proposalId" in message) {
       execution.runtime?.scheduler.expectMessages();
-      const isVote = message.type === "promise" || message.type === "accepted";
-      if (isVote) membership.rollbackDetector.heardVote(from, message);
+      membership.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
     if ("decidedId" in message) this.learnFromPeer(from, message);
@@ -337,14 +334,11 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     else this.execution.skipped();
     // The entry that sets the cluster ID also fills the member list.
     if (members.save() !== membersBefore) this.membership.review();
-    this.offerSoon();
   }
 
   /** An entry may skip instances. */
   protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
-    const applied = this.replication.apply(entry);
-    this.execution.runtime?.applied(entry, applied.results);
-    return applied;
+    return this.replication.apply(entry);
   }
 
   /** Installs a peer's snapshot if it is ahead of this node. */
@@ -352,12 +346,10 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     if (message.instanceNumber <= this.instanceNumber) return;
     const { clusterId } = this.state;
     super.catchUp(from, message);
-    this.replication.stateChecksums.clear();
-    this.replication.advanced();
+    this.replication.caughtUp();
     this.execution.runtime?.skipped();
-    if (message.snapshot.clusterId !== clusterId) this.membership.enterCluster();
     this.execution.skipped();
-    this.membership.review();
+    this.membership.caughtUp(message.snapshot.clusterId !== clusterId);
   }
 
   /** Extends key leases after an outage. */

@@ -97,10 +97,14 @@ export class Membership {
     this.node.offerSoon();
   }
 
-  /** Call this when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */
-  enterCluster(): void {
-    this.heartbeats.renew();
-    this.voter.resetBackoff();
+  /** Call this when a snapshot has replaced the state. */
+  caughtUp(hasNewClusterId: boolean): void {
+    if (hasNewClusterId) {
+      // The peers have ignored all earlier heartbeats.
+      this.heartbeats.renew();
+      this.voter.resetBackoff();
+    }
+    this.review();
   }
 
   /** Gives up the storage ID, because the state file has lost promises or votes, or a copy of it has started. */

@@ -99,8 +99,9 @@ export class RollbackDetector {
     return this.node.state.members.isVoter(name, this.#answeredBy.get(name) ?? null);
   }
 
-  /** Records a vote as the peer's progress, unless it predates the admission of the peer's current storage ID. */
-  heardVote(from: string, { type, instanceNumber, proposalId }: ChainMessage & { type: "promise" | "accepted" }): void {
+  /** Records a promise or a vote as the peer's progress, unless it predates the admission of its storage ID. */
+  heardVote(from: string, { type, instanceNumber, proposalId }: ChainMessage): void {
+    if (type !== "promise" && type !== "accepted") return;
     this.#heardProgress(from, instanceNumber, proposalId, type === "accepted" ? proposalId : null);
   }
 

@@ -74,6 +74,7 @@ export class Replication {
     this.idleSessions.review();
     this.spaceGuard.measure();
     this.syncSchedule.start();
+    this.node.offerSoon();
   }
 
   /** Returns whether a message may leave the node now. */
@@ -125,6 +126,7 @@ export class Replication {
     if (next > instanceNumber + 1 && instanceNumber > 0) state.contents.record([next - 1, []]);
     history.trim(sizes.history);
     this.stateChecksums.applied(instanceNumber);
+    this.node.execution.runtime?.applied(entry, results);
     return { results, next };
   }
 
@@ -133,6 +135,13 @@ export class Replication {
     this.spaceGuard.review();
     this.transfer.endIfObsolete();
     this.idleSessions.review();
+    this.node.offerSoon();
+  }
+
+  /** Call this when a snapshot has replaced the state. */
+  caughtUp(): void {
+    this.stateChecksums.clear();
+    this.advanced();
   }
 
   heartbeatFields(): Partial<Hello> {

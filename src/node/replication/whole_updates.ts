@@ -1,6 +1,6 @@
 // Without flow control, as on a custom host, a large update travels in the accept.
 // Timeouts allow for that.
-import { MAX_ENTRY_BYTES } from "../../store/limits.ts";
+import { MAX_ENTRY_BYTES, USUAL_BYTES_PER_MS } from "../../store/limits.ts";
 import type { Context } from "../context.ts";
 import type { Entry } from "../../store/entry.ts";
 import { operationBytes } from "../../store/sizes.ts";
@@ -13,8 +13,18 @@ export const SLOWEST_BYTES_PER_MS = 1000;
 
 const sizes = new WeakMap<Entry, number>();
 
+/** Returns how much longer than a small update the current one usually takes to reach a quorum. */
+export function usualDelayMs(node: Context): number {
+  return wholeUpdateBytes(node) / USUAL_BYTES_PER_MS;
+}
+
+/** Returns the same delay for a slow link. */
+export function longestDelayMs(node: Context): number {
+  return wholeUpdateBytes(node) / SLOWEST_BYTES_PER_MS;
+}
+
 /** Returns the size of the update that the current instance is about, if it is large and travels whole; otherwise 0. */
-export function wholeUpdateBytes(node: Context): number {
+function wholeUpdateBytes(node: Context): number {
   const { paxos, replication: { proposals } } = node;
   const entry = paxos.proposer.accept?.value ?? paxos.acceptor.acceptedValue;
   const bytes = entry === null ? proposals.nextBytes : bytesOf(entry);
