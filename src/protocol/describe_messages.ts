@@ -132,17 +132,17 @@ function describeProposal(update: ClientUpdate, write: typeof describeWrite): st
 /** In a simulation, only a state machine gets values that look like commands. */
 export function describeWrite(write: Command): string {
   const { value } = write;
-  return value !== null && isCustomCommand(value) ? excerpt(formatCommand(value)) : describeLiteralWrite(write);
+  return value !== null && isMachineCommand(value) ? excerpt(formatCommand(value)) : describeLiteralWrite(write);
 }
 
 /** Example: `owner = "x"`. What looks like a command may be a value, so it stays JSON, which needs no quotes. */
 export function describeLiteralWrite({ key, value }: Command): string {
-  const text = value === null ? "(deleted)" : isCustomCommand(value) ? excerpt(value) : describeValue(value);
+  const text = value === null ? "(deleted)" : isMachineCommand(value) ? excerpt(value) : describeValue(value);
   return key ? `${describeKey(key)} = ${text}` : text;
 }
 
 /** Whether the value encodes a command for a state machine. */
-export function isCustomCommand(value: string): boolean {
+export function isMachineCommand(value: string): boolean {
   return value.startsWith("[") && formatCommand(value) !== value;
 }
 

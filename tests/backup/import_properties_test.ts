@@ -50,7 +50,7 @@ Deno.test("a random .properties file is refused, or gives values that survive be
   assert(accepted.length > 200, `only ${accepted.length} files were accepted`);
 });
 
-Deno.test("a random .properties file has the same values as one document among others", () => {
+Deno.test("a random .properties document parses the same alone and in a multi-document file", () => {
   const random = new Random(63);
   for (let round = 0; round < 100; round++) {
     const texts = Array.from({ length: 4 }, () => randomProperties(random)).filter((text) => read(text).values);

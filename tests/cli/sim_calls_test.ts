@@ -1,4 +1,4 @@
-// `paxos sim --from` with a new file that has `calls`.
+// `paxos sim --from` with a new build that has `calls`.
 import { boundSampleOf } from "../../src/cli/sim/machine_definition.ts";
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, each, machine } from "../../src/machine/machine.ts";

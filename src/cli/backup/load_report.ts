@@ -13,7 +13,7 @@ export interface Wording {
 }
 
 /** Up to this many changed keys are named. A dry run names all. */
-const MAX_NAMED = 20;
+const MAX_LISTED_KEYS = 20;
 
 const VERBS: Partial<Record<Action, string>> = {
   create: "create",
@@ -50,7 +50,7 @@ export class LoadReport implements LoadListener {
     if (verb !== undefined) {
       this.#counts[verb]!++;
       if (this.isDryRun) this.print(`would ${verb} ${this.#nameOf(key)}`);
-      else if (this.#named.length <= MAX_NAMED) this.#named.push(`${verb}d ${this.#nameOf(key)}`);
+      else if (this.#named.length <= MAX_LISTED_KEYS) this.#named.push(`${verb}d ${this.#nameOf(key)}`);
     } else if (action === "same") this.unchanged++;
     else if (action === "conflict") this.#conflict(key);
     else if (action === "expiring") this.kept++;
@@ -85,7 +85,7 @@ export class LoadReport implements LoadListener {
   }
 
   summarize(): void {
-    if (this.#named.length <= MAX_NAMED) this.#named.forEach((line) => this.print(line));
+    if (this.#named.length <= MAX_LISTED_KEYS) this.#named.forEach((line) => this.print(line));
     const { create = 0, replace = 0, delete: deleted } = this.#counts;
     const [wrote, removed, left, skipped] = this.isDryRun
       ? ["dry run: would write", "delete", "leave", "skip"]

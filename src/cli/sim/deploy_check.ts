@@ -21,7 +21,7 @@ import { itemsByCollection, lostCollections, ONLY_IF_NEW, versionExample } from 
 import { commandCall, Replica } from "./replica.ts";
 import { endsInTime } from "./time_limit.ts";
 
-/** How many commands of the deployed file are tried on each state. */
+/** How many commands of the deployed build are tried on each state. */
 const OLD_CALLS = 50;
 const SCHEMA_RULE = "A node would stop the deploy. Add a version that converts the items";
 const DUPLICATE_RULE = "A node would stop the deploy if the deployed file has written duplicates. " +
@@ -91,7 +91,7 @@ export class DeployCheck {
     return null;
   }
 
-  /** Runs each call on copies of both states. A call that the deployed file refuses too has never worked. */
+  /** Runs each call on copies of both states. A call that the deployed build refuses too has never worked. */
   #firstRejectedCall(before: string, after: string, place: CommandPlace): Diagnosis | null {
     const { createMachine, createDeployed } = this;
     const deployed = createDeployed();
@@ -134,7 +134,7 @@ function trial(create: () => Replicable, state: string, place: CommandPlace) {
   };
 }
 
-// Finds the fields that the deployed file's schemas keep and the new file's drop. That is the only trace of a renamed
+// Finds the fields that the deployed build's schemas keep and the new build's drop. That is the only trace of a renamed
 // field that is optional or has a default: old values still fit, and seem to lack it. Other checks report a schema or
 // conversion that throws.
 
@@ -152,7 +152,7 @@ function droppedFromItems(old: Replicable, next: Replicable, before: string, aft
   });
 }
 
-/** Takes an unbound command, or list of commands, that the new file has run. */
+/** Takes an unbound command, or list of commands, that the new build has run. */
 export function droppedFromCall(old: Replicable, next: Replicable, value: string): DroppedField[] {
   const { commands, version } = Object(old).definition;
   const newest = Object(next).definition;

@@ -56,14 +56,14 @@ export function dryRun(
   const failureOf = (commands: readonly string[], found: Diagnosis, length: number): Failure => {
     const failure = shrink(createPair, commands, found);
     if (failure.migrated === undefined) return failure;
-    // The deploy is to blame only if the new file alone passes rounds that are as long.
+    // The deploy is to blame only if the new build alone passes rounds that are as long.
     const alone = dryRun(createMachine, undefined, undefined, undefined, undefined, rounds.filter((n) => n <= length));
     return alone.states ? { ...failure, why: oldDataAdvice(failure, alone.states, definition, deployed!) } : failure;
   };
   for (const [round, length] of rounds.entries()) {
     const pair = createPair();
     const commands: string[] = [];
-    /** The old file cannot read migrated data, so its callers go on with the last state that they saw. */
+    /** The old build cannot read migrated data, so its callers go on with the last state that they saw. */
     let oldView: object | undefined;
     while ((pair.count < length && !pair.isLarge) || pair.isOld) {
       // In every other round, the old timers meet the old items before new commands have replaced them.

@@ -1,5 +1,5 @@
 // Explains a failure that occurs only after a deploy. Its symptom is often far from its cause: a timer fails on an item
-// that the deployed file wrote a month ago.
+// that the deployed build wrote a month ago.
 import { fromJson } from "../../common/json.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import type { Row } from "../../store/steps.ts";
@@ -33,7 +33,7 @@ export function versionExample(
   return `versions: { ${version}: { ${part}: ${text}${part === "data" ? ", calls: {}" : ""} } }`;
 }
 
-/** Returns the collections that have items in a saved state, and that the new file cannot reach. */
+/** Returns the collections that have items in a saved state, and that the new build cannot reach. */
 export function lostCollections(state: string, { storedNames }: TestedDefinition): Diagnosis[] {
   return [...itemsByCollection(state).keys()].filter((name) => !storedNames.includes(name)).map((name) => ({
     what: `the collection ${name} has items, but the new file does not declare it`,
@@ -42,7 +42,7 @@ export function lostCollections(state: string, { storedNames }: TestedDefinition
   }));
 }
 
-/** `ownStates` are states that the new file has built without a failure, and without the deployed file. */
+/** `ownStates` are states that the new build has produced without a failure, and without the deployed build. */
 export function oldDataAdvice(
   { why, migrated }: Diagnosis,
   ownStates: readonly string[],

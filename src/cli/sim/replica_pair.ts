@@ -24,7 +24,7 @@ export const MIN_ROUND = 20;
 const REPETITIONS = 20;
 /** A round ends at this size, because each step compares whole states. */
 const MAX_STATE_BYTES = 50_000;
-/** Stands for the deploy of the new file in a list of commands. */
+/** Stands for the deploy of the new build in a list of commands. */
 export const UPGRADE = "upgrade";
 const DEPLOY_RULE = "The new file must take over all data that the deployed one can write";
 const DIVERGENCE_RULE = "All state must be in the collections: a variable outside is not replicated";

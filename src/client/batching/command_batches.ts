@@ -22,7 +22,7 @@ type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
 /** Sends the commands of one turn as one update, which saves a session, a request and a transaction for each. */
 export class CommandBatches extends TurnQueue<ProposeOutcome> {
   protected override readonly keepsOrder = true;
-  #command = newCommand();
+  #command = newBatchCommand();
   /** Resolves once all commands of the latest batch have their outcomes. */
   #latest: Promise<void> = Promise.resolve();
 
@@ -67,7 +67,7 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
       job.resolve(outcome);
     });
     if (results.length >= jobs.length) return;
-    if (command === this.#command) this.#command = newCommand();
+    if (command === this.#command) this.#command = newBatchCommand();
     // The rest of the previous batch may be opening sessions, and this one would overtake it in a free session.
     const waitMs = (untilMs - performance.now()) / 2;
     await this.router.compoundWrite(options, () => within(waitMs, previous));
@@ -79,7 +79,7 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
   }
 }
 
-function newCommand(): string {
+function newBatchCommand(): string {
   return batchCommand(crypto.randomUUID().slice(0, 8));
 }
 

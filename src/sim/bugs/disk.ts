@@ -227,7 +227,7 @@ export const DISK_BUGS: readonly BugDefinition[] = causing(["agreement"], [
   {
     // All replicas grow alike, so equal disks are full at the same moment.
     name: "grows-until-disks-are-full",
-    rule: "a node proposes growth only if a quorum has room for it",
+    rule: "a node proposes growth only if a quorum has space for it",
     ruleRef: "A7",
     ...withChange({ nodeClass: withParts(FollowingNode, { SpaceGuard: IgnoresFreeSpace }) }, {
       ...PLAIN,

@@ -16,7 +16,7 @@ import {
   describeResult,
   describeValue,
   describeWrite,
-  isCustomCommand,
+  isMachineCommand,
 } from "../../protocol/describe_messages.ts";
 
 /** Example: `promise 2.C @0, accepted 1.A "x"`, where `@0` is instance 0. */
@@ -85,7 +85,7 @@ function describeOperation(operation: ClientOperation): string {
     case "read":
       return `for ${operation.key ?? "the value"}`;
     case "write":
-      return `to ${isCustomCommand(operation.value) ? "run" : "set"} ${describeWrite(operation)}`;
+      return `to ${isMachineCommand(operation.value) ? "run" : "set"} ${describeWrite(operation)}`;
     case "compareAndSet":
       return `to set ${describeWrite(operation)} if it is ${describeValue(operation.expected)}`;
   }

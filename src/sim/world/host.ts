@@ -148,7 +148,7 @@ export class Host {
       if (message.type === "fetch") this.#changeLog?.advance();
     };
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) =>
-      outside.setTimer(name, delayMs, name === "index slice" ? () => this.#runInNoTime(fire) : fire);
+      outside.setTimer(name, delayMs, name === "index slice" ? () => this.#runWithoutAdvancingTime(fire) : fire);
     this.outside = { ...outside, send, setTimer };
     this.random = new Random(options.seed, 7);
     this.#clocks = new HostClocks(options.clock, () => this.options.trueNow());
@@ -249,7 +249,7 @@ export class Host {
   }
 
   /** Slices of an index are so frequent that a node would hardly run if they were as often slow as commands are. */
-  #runInNoTime(run: () => void): void {
+  #runWithoutAdvancingTime(run: () => void): void {
     const callMs = this[CALL_MS];
     this[CALL_MS] = 0;
     run();

@@ -9,12 +9,12 @@ import { isAbsolute as posixIsAbsolute } from "@std/path/posix/is-absolute";
 import { join as posixJoin } from "@std/path/posix/join";
 import { platform } from "./platform.ts";
 
-const std = platform.os === "windows"
+const hostPaths = platform.os === "windows"
   ? await import("@std/path/windows")
   : { dirname: posixDirname, fromFileUrl: posixFromFileUrl, isAbsolute: posixIsAbsolute, join: posixJoin };
 
-export const join: (...parts: string[]) => string = std.join;
+export const join: (...parts: string[]) => string = hostPaths.join;
 /** Returns the directory of a path; `.` for a file name alone. */
-export const dirname: (path: string) => string = std.dirname;
-export const isAbsolute: (path: string) => boolean = std.isAbsolute;
-export const fromFileUrl: (url: URL | string) => string = std.fromFileUrl;
+export const dirname: (path: string) => string = hostPaths.dirname;
+export const isAbsolute: (path: string) => boolean = hostPaths.isAbsolute;
+export const fromFileUrl: (url: URL | string) => string = hostPaths.fromFileUrl;

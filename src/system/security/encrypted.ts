@@ -10,7 +10,7 @@ export const CIPHERS = { chacha: "chacha20-poly1305", aesgcm: "aes-256-gcm" } as
 export type Cipher = keyof typeof CIPHERS;
 
 /** Size limit of the per-sender and per-receiver caches. Only authenticated parties get an entry. */
-export const MAX_KEYS = 8192;
+export const MAX_CACHED_KEYS = 8192;
 
 const FINGERPRINT_BYTES = 4;
 const KEY_BYTES = 32;
@@ -113,7 +113,7 @@ export class EncryptionKey {
   #inputsFor(receiver: string): AeadInputs {
     let inputs = this.#inputs.get(receiver);
     if (inputs !== undefined) return inputs;
-    if (this.#inputs.size >= MAX_KEYS) this.#inputs.clear();
+    if (this.#inputs.size >= MAX_CACHED_KEYS) this.#inputs.clear();
     this.#inputs.set(receiver, inputs = new AeadInputs(this.#header, receiver));
     return inputs;
   }

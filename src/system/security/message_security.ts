@@ -9,7 +9,7 @@ import {
   EncryptionKey,
   fingerprintOf,
   hintOf,
-  MAX_KEYS,
+  MAX_CACHED_KEYS,
 } from "./encrypted.ts";
 import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS, unwrap } from "./signed.ts";
 
@@ -212,7 +212,7 @@ export class MessageSecurity {
     const key = new DecryptionKey(this.#libraries.crypto, message, secret, this.name);
     const payload = key.decrypt(bytes);
     if (payload === null) return refuse("a wrong tag of the secret");
-    if (this.#decryptionKeys.size >= MAX_KEYS) this.#decryptionKeys.clear();
+    if (this.#decryptionKeys.size >= MAX_CACHED_KEYS) this.#decryptionKeys.clear();
     this.#decryptionKeys.set(hintOf(bytes), { sender, protection, key });
     return { sender, payload, protection };
   }

@@ -46,7 +46,7 @@ siteTest("a history has one version per transaction, newest first, and continues
   assert(all.since < first);
 });
 
-siteTest("a history and a gap use the longest log, also if its node is cut off or down", async (site, client) => {
+siteTest("history and watch errors use the longest history of any reachable node", async (site, client) => {
   const revisions = [];
   for (const [value, trimmed] of ["", "C", "B", "A"].entries()) {
     revisions.push(await chosen(client.kv.put("k", String(value))));

@@ -437,7 +437,7 @@ Deno.test("a peer that has yet to list its collections is no reason to report a 
   assertEquals([(await observe(cluster)).ready, cluster.logged("runs no calls")], ["ABC", []]);
 });
 
-Deno.test("an embedded node without a buildId stops the deploy of a version, and only that", async () => {
+Deno.test("a missing buildId on embedded nodes blocks a new version, but not other deploys", async () => {
   const versions = { 2: { data: each("orders", addTax), calls: {} } };
   const cluster = Shop.with(release("first"));
   cluster.isEmbedded = true;

@@ -35,7 +35,7 @@ for (const nodeClass of [PlainNode, MasterNode]) {
   }
 }
 
-Deno.test("a node that asks once and vanishes is not added (M14)", () => {
+Deno.test("a node that crashes right after asking to join is not added (M14)", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
   cluster.isLost = (from, _to, message) => {

@@ -116,7 +116,7 @@ Deno.test("serve takes from variables what its command line leaves out", () => {
   ]);
 });
 
-Deno.test("the variables of elect, watch and Kubernetes are neither settings nor typos", () => {
+Deno.test("serve silently ignores the variables that elect, watch and Kubernetes set", () => {
   const injected = ["", "HTTP_", "METRICS_", "NODES_"].flatMap((service) =>
     ["PORT", "SERVICE_HOST", "SERVICE_PORT", "PORT_80_TCP_ADDR"].map((name) => service + name)
   );

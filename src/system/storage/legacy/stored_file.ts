@@ -46,7 +46,7 @@ export function decodeStoredFile(bytes: Uint8Array, expected?: Owner, isChanging
   checkInvariants(state as NodeState);
   const version = Math.max(versionOf(state.snapshot), state.acceptor.acceptedValue?.version ?? 0);
   if (version > PROTOCOL_VERSION) {
-    throw newer(`it has protocol version ${version}, and this program knows ${PROTOCOL_VERSION}`);
+    throw newerReleaseError(`it has protocol version ${version}, and this program knows ${PROTOCOL_VERSION}`);
   }
   return { state, owner };
 }
@@ -58,11 +58,11 @@ function decodeSlots(bytes: Uint8Array, isChanging: boolean): StoredFile {
   if (json === null) throw new StateDamage("damaged", "it is not JSON");
   const { format, cluster, node, ...state } = Object(json);
   if (!FORMATS.includes(format)) {
-    throw newer(`it has format ${JSON.stringify(format)}, and this program reads 1 to ${FORMATS.at(-1)}`);
+    throw newerReleaseError(`it has format ${JSON.stringify(format)}, and this program reads 1 to ${FORMATS.at(-1)}`);
   }
   return { state: state as StoredState, owner: { name: String(node), cluster: String(cluster) } };
 }
 
-function newer(problem: string): StateDamage {
+function newerReleaseError(problem: string): StateDamage {
   return new StateDamage("newer", `${problem}: use the newer release that wrote it`);
 }
