@@ -8,7 +8,7 @@ import { writesToEnd } from "../machine/run/commands/outputs.ts";
 import { MachineData } from "../machine/run/machine_data.ts";
 import type { MachineState } from "../machine/run/machine_state.ts";
 import { DROPPED_KEY, droppedIn, failedRow, KEPT_PREFIX } from "../machine/timers/timer_rows.ts";
-import type { AcceptorState } from "../paxos/instance/acceptor.ts";
+import type { Acceptor, AcceptorState } from "../paxos/instance/acceptor.ts";
 import type { ClientUpdate } from "../protocol/requests.ts";
 import { ChainState } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
@@ -68,6 +68,12 @@ export function convertVote(vote: OldEntry, state: MachineState, instanceNumber:
   const entry = { ...rest, operations: trial.operations };
   ORIGINALS.set(entry, vote);
   return entry;
+}
+
+/** Converts the vote of a restored acceptor, if the previous release may have saved it. */
+export function upgradeAcceptor(acceptor: Acceptor<Entry>, state: MachineState, instanceNumber: number): void {
+  if (!state.awaitsUpgrade || acceptor.acceptedValue === null) return;
+  acceptor.acceptedValue = convertVote(acceptor.acceptedValue, state, instanceNumber);
 }
 
 /** Keeps a converted vote in the form in which it was saved, so that a node without a quorum can go back to 0.9. */

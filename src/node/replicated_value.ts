@@ -13,7 +13,7 @@ import { Execution } from "./execution/execution.ts";
 import { LeaseGuard } from "./membership/lease_guard.ts";
 import { Membership } from "./membership/membership.ts";
 import { type NodeState, restorable } from "./node_state.ts";
-import { convertVote, storedAcceptor } from "./old_vote.ts";
+import { storedAcceptor, upgradeAcceptor } from "./old_vote.ts";
 import { Outbox, type TimerName } from "./outbox.ts";
 import type { Effect, Env, Input, NodeOptions, Settings } from "./ports.ts";
 import type { Links } from "./replication/links.ts";
@@ -377,10 +377,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   /** Restores what `save` returned. Call it before the node starts. */
   override restore(saved: NodeState): void {
     super.restore(restorable(saved, this.state.members.save()));
-    const { acceptor } = this.paxos;
-    if (this.state.awaitsUpgrade && acceptor.acceptedValue !== null) {
-      acceptor.acceptedValue = convertVote(acceptor.acceptedValue, this.state, this.instanceNumber);
-    }
+    upgradeAcceptor(this.paxos.acceptor, this.state, this.instanceNumber);
     this.membership.restore(saved);
     this.replication.stateChecksums.restore(saved);
   }
