@@ -7,7 +7,7 @@ import { collection, machine, Refusal, withSchema } from "../../src/machine/mach
 import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { jsonBytes, MAX_CACHED_REFUSAL_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/store/limits.ts";
 import { refusalOf } from "../../src/machine/run/machine_errors.ts";
-import { refusedOutput } from "../../src/store/refusals.ts";
+import type { Commit } from "../../src/store/operations.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { withoutStackTraces } from "../support/stack_traces.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
@@ -109,11 +109,12 @@ Deno.test("sessions drop the data of the oldest refusals instead of filling thei
   const restored = cluster.node("B").state;
   const reworded = cluster.node("C").state;
   const refusals = (count: number, sequence: number, data = LONGEST) => ({
-    updates: Array.from({ length: count }, (_, at) => ({
-      value: JSON.stringify(["refuse", data]),
-      session: [0, `t${at}`, sequence] as const,
-    })),
-    outputs: Array(count).fill(refusedOutput(refusalOf(new Refusal(data, "taken")))),
+    operations: Array.from({ length: count }, (_, at) => {
+      const session = [0, `t${at}`, sequence] as const;
+      const call = { kind: "command", session, text: JSON.stringify(["refuse", data]) } as const;
+      const failure = refusalOf(new Refusal(data, "taken"));
+      return { kind: "commit", session, call, writes: [], failure } satisfies Commit;
+    }),
   });
   state.apply(refusals(300, 1), 100);
   reworded.apply(refusals(300, 1, ""), 100);
@@ -122,9 +123,10 @@ Deno.test("sessions drop the data of the oldest refusals instead of filling thei
   for (const replica of [state, restored]) replica.apply(refusals(2, 2), 101);
   assertEquals(restored.save(), state.save());
   assert(jsonBytes(state.save().refusalData) <= MAX_CACHED_REFUSAL_BYTES);
-  const [newest, , oldest] = [...refusals(2, 2).updates, refusals(3, 1).updates[2]!]
-    .map((update) => state.sessions.resultOf(update, 102)!);
-  assertEquals([newest!.data, oldest!.data, oldest!.result], [JSON.stringify(LONGEST), undefined, "taken"]);
+  const [newest, , oldest] = [...refusals(2, 2).operations, refusals(3, 1).operations[2]!]
+    .map((commit) => state.sessions.resultOf(commit, 102));
+  assert(newest?.kind === "refused" && oldest?.kind === "refused");
+  assertEquals([newest.data, oldest.data, oldest.text], [JSON.stringify(LONGEST), undefined, "taken"]);
 });
 
 Deno.test("a failure that the machine has not thrown gets its kind from its code, or else from its cause", () => {

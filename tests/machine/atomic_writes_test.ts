@@ -17,14 +17,15 @@ const Shop = machine({
 });
 
 for (const call of [["set", ["milk", 2]], ["set", ["tea", 2]], ["delete", "tea"]]) {
-  Deno.test(`${JSON.stringify(call)} writes neither an item nor a marker, wherever the limit strikes`, () => {
+  Deno.test(`${JSON.stringify(call)} writes neither an item nor a marker, if it exceeds the size limit at any point`, () => {
     const shop = new MachineReplica(new Shop()).migrate();
     shop.do("set", ["tea", 1]);
     const { program, store: { rows } } = shop;
     const { steps } = program.model;
     rows.put(LAYOUT_KEY, [LAYOUT_KEY, JSON.stringify({ indexes: {}, unfilled: [], steps }), 1]);
     const place = { instanceNumber: 9, position: 0, now: 0 };
-    const run = (keys: Workspace) => program.command(keys, { value: JSON.stringify(call) }, place);
+    const command = { kind: "command", session: [0, "", 0], text: JSON.stringify(call) } as const;
+    const run = (keys: Workspace) => program.command(keys, command, place);
     const unlimited = shop.workspace();
     run(unlimited);
     // A deleted item needs no marker.

@@ -3,6 +3,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import type { CallGuard } from "../../src/machine/run/call_guard.ts";
 import { REFUSALS } from "../../src/store/refusals.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { commitsIn } from "./commits.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
@@ -49,9 +50,9 @@ Deno.test("a fatal command, timer or query is refused without running, and the s
   assertStringIncludes(cluster.command("add", "bad").text!, "crashed twice");
   cluster.command("later", ["bad", "bad", "good"]);
   assertEquals(cluster.everywhere("keys"), ["good"]);
-  assertEquals([...cluster.node("A").state.store.keys("_machine/.timers/")], []);
+  assertEquals([...cluster.node("A").state.store.rows.withPrefix("_machine/.timers/")], []);
   // A refused timer ends its entry, because the next one may end the process.
-  assertEquals([...cluster.chain.values()].filter(({ outputs }) => outputs?.[1]), []);
+  assertEquals([...cluster.chain.values()].filter((entry) => commitsIn(entry).length > 1), []);
   const answers = ['["keys","bad"]', '["keys"]'].map((key) => cluster.get("A", { key, local: true }));
   cluster.run(100);
   assertEquals(answers.flat().map(({ result }) => result), ["refused", "value"]);

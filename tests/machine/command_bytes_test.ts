@@ -1,7 +1,8 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { statusFindings } from "../../src/node/status/findings.ts";
-import { bytesByToken, chargeChanges } from "../../src/store/growth_by_token.ts";
-import { type Share, Store } from "../../src/store/store.ts";
+import { bytesByToken, chargeGrowth } from "../../src/store/growth_by_token.ts";
+import type { Commit } from "../../src/store/operations.ts";
+import { Store } from "../../src/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 
@@ -35,7 +36,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     for (let id = 0; id < 3; id++) call("worker", "finish", id);
     call("b", "add", 9);
     call("b", "finish", 9);
-    cluster.write({ value: null, steps: [{ op: "check", key: "" }], quota: 6000 });
+    cluster.write({ value: null, steps: [], quota: 6000 });
     // The full store refuses this one.
     call("b", "log", 1);
     cluster.restart(NAMES);
@@ -47,12 +48,15 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
 Deno.test("a leak into two collections is noticed although all shares are taken", () => {
   const store = new Store();
-  let shares: readonly Share[] = Array.from({ length: 64 }, (_, index) => ["jobs", `t${index}`, 5000 + index]);
-  for (const name of ["jobs", "logs"]) store.write({ key: `_machine/${name}/1`, value: "x".repeat(1000) }, 1);
+  store.commandBytes = Array.from({ length: 64 }, (_, index) => ["jobs", `t${index}`, 5000 + index]);
+  const writes = ["jobs", "logs"].map((name) => [`_machine/${name}/1`, "x".repeat(1000)] as const);
+  const call = { kind: "command", session: [0, "s", 1], text: '["leak"]' } as const;
+  const commit: Commit = { kind: "commit", call, writes, token: "leak" };
+  for (const [key, value] of writes) store.write(key, value, 1);
   for (let count = 0; count < 100; count++) {
-    shares = chargeChanges(shares, store.rows, "leak", store.rows.bytes);
-    assert(shares.length <= 64);
+    chargeGrowth(store, commit, store.rows.bytes);
+    assert(store.commandBytes.length <= 64);
   }
-  const [token, bytes] = bytesByToken(shares)[0]!;
+  const [token, bytes] = bytesByToken(store.commandBytes)[0]!;
   assertEquals([token, Math.round(bytes / 100_000)], ["leak", 2]);
 });

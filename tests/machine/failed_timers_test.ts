@@ -1,6 +1,8 @@
 import { nextPageCall } from "../../src/machine/run/call.ts";
 import { collection, machine } from "../../src/machine/machine.ts";
+import { timerActivity } from "../../src/machine/timers/timer_report.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
+import { Store } from "../../src/store/store.ts";
 import { keysOfCalls } from "../../src/server/http/access/rights.ts";
 import { nodeFindings } from "../../src/server/http/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -122,9 +124,9 @@ Deno.test("a store that is loaded from disk counts its failed timers", () => {
   const rows = [["_machine/.timers_failed/1", "{}", 1], ["other", "", 1]] as const;
   const written = new Contents();
   written.replay(rows);
-  const loaded = new Contents();
-  loaded.load(written.bytes, (replay) => replay(rows));
-  assertEquals(loaded.failedTimers, { count: 1, bytes: written.failedTimers.bytes });
+  const loaded = new Store();
+  loaded.contents.load(written.bytes, (replay) => replay(rows));
+  assertEquals(timerActivity(loaded, 0, null, false).timers!.failed, 1);
 });
 
 Deno.test("built-in commands refuse unclear selections, and clients cannot call those of the nodes", () => {

@@ -1,6 +1,7 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import type { ProposedResult } from "../../src/protocol/requests.ts";
 import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/machine/run/commands/kept_answers.ts";
+import { Call } from "../../src/machine/run/call.ts";
 import { programOf } from "../../src/machine/program.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
@@ -177,9 +178,9 @@ Deno.test("a key tells apart whole numbers that parse alike, however they are sp
 Deno.test("a kept answer without a hash of the exact digits matches every number that parses alike", () => {
   const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
   const rows = { get: (key: string) => [key, kept] } as never;
-  const answers = new KeptAnswers(rows, 1_000_000, TTL_MS, programOf(new (till())())!);
-  const screen = (digits: string) => answers.screen({ value: `["tick",${digits}]`, session: [0, "s", 1] });
+  const answers = new KeptAnswers(rows, 1_000_000, () => TTL_MS, programOf(new (till())())!);
+  const screen = (digits: string) => answers.screen(new Call("command", `["tick",${digits}]`));
   assertEquals(screen("9007199254740993")?.result, "1");
   assertEquals(screen("9007199254740992")?.result, "1");
-  assertEquals(screen("9007199254740994")?.code, "key_reused");
+  assertEquals(screen("9007199254740994")?.failure?.code, "key_reused");
 });

@@ -139,7 +139,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       else if (step % 80 === 40) rows.load(backup);
       else if (step % 80 === 60) rows.cache.resize(pick([0, 20_000, Infinity]));
       else if (below(4) === 0) {
-        for (const [key, value] of put()) replica.store.write({ key, value }, 1);
+        for (const [key, value] of put()) replica.store.write(key, value, 1);
         ask(replica, rows, { from: "items", range: {} });
         rows.rollBack();
       } else if (below(3) === 0) {

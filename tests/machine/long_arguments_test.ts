@@ -30,9 +30,12 @@ const Cutting = machine({ ...WHOLE, cutsLongArguments: true });
 
 const add = (text: string) => JSON.stringify(["add", text]);
 
-/** Returns the text of the last chosen update. */
+/** Returns the text of the last chosen call, or the value of the last put. */
 function lastChosen({ chain }: MachineCluster): string | null {
-  return [...chain.values()].flatMap(({ updates = [] }) => updates).at(-1)!.value;
+  const last = [...chain.values()].flatMap(({ operations = [] }) => operations).at(-1)!;
+  if (last.kind === "put") return last.value;
+  assert(last.kind === "commit" && last.call.kind !== "batch");
+  return last.call.text;
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {

@@ -8,9 +8,9 @@ import {
   setTime,
   walk,
 } from "../../src/machine/machine.ts";
-import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { MachineReplica } from "./machine_replica.ts";
+import { runPage } from "./rows.ts";
 import { ByPrice, CENTS, Cents } from "./shops.ts";
 
 const old = (count: number) => ({
@@ -127,12 +127,12 @@ function words(step?: MigrationStep) {
   return new Machine();
 }
 
-Deno.test("during a conversion, a call reads as much as before, and a key without space for its marker waits", () => {
+Deno.test("during a conversion, a call reads as much as before, and a key too long for its marker waits", () => {
   const next = words(each("words", (word) => `${word}!`));
   const keys = [...Array.from({ length: 45_000 }, (_, id) => `${id}`), "z"];
   const items = { words: keys.map((key) => [key, "abc"] as const) };
   next.restore(migrate(words(), { version: 1, items }).save());
-  next.apply(migrationCall(2), 100);
+  runPage(next, 2);
   assertEquals(next.ask("size"), 45_001);
   assertThrows(() => next.do("put", "k".repeat(1005)), Error, "must wait for the migration");
 });

@@ -5,6 +5,7 @@ import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/store/l
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { commitsIn } from "./commits.ts";
 import { settled } from "../system/storage/legacy/settled.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { observe } from "./operator_view.ts";
@@ -50,7 +51,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       outcome!.outcome === "chosen" ? [[keys[index], Number(outcome!.text)]] : []
     );
     assertEquals([told.length, runs], [22, 30]);
-    assert([...cluster.chain.values()].some(({ outputs }) => outputs && outputs.length > 10), "nothing was batched");
+    assert([...cluster.chain.values()].some((entry) => commitsIn(entry).length > 10), "nothing was batched");
     cluster.restart(NAMES);
     assertEquals([cluster.everywhere("all"), runs], [Object.fromEntries(told), 30]);
   });
@@ -84,7 +85,7 @@ Deno.test("commands that have read writes which the store refuses stay pending, 
     cluster.submit({ value: '["count",["b",0]]' }),
   ];
   cluster.runUntil(() => calls.every(({ outcome }) => outcome));
-  assert([...cluster.chain.values()].some(({ outputs }) => outputs?.length === 3), "they were not in one entry");
+  assert([...cluster.chain.values()].some(({ operations }) => operations?.length === 3), "they were not in one entry");
   assertEquals(calls.map(({ outcome }) => outcome!.cause), [undefined, "no_room", undefined]);
   assertEquals(cluster.everywhere("all"), { b: { before: 0, padding: "" } });
 });

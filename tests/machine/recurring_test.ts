@@ -1,6 +1,7 @@
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { collection, machine, setTime } from "../../src/machine/machine.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { commitsIn } from "./commits.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
 
@@ -75,10 +76,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       for (const name of ["B", "C"]) cluster.restart([name]);
       assertEquals(periodsOf(cluster), periods);
     }
-    assertEquals(
-      [...cluster.chain.values()].filter(({ updates }) => updates?.[0]?.value?.includes(".recurring")).length,
-      3,
-    );
+    const calls = [...cluster.chain.values()].flatMap(commitsIn).map(({ call }) => call);
+    assertEquals(calls.filter((call) => call.kind === "maintenance" && call.text.includes(".recurring")).length, 3);
   });
 }
 

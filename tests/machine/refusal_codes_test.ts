@@ -3,19 +3,21 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/protocol/requests.ts";
 import { OVER_BUDGET } from "../../src/node/execution/replies.ts";
 import { REFUSALS, STEP_FAILURES } from "../../src/store/refusals.ts";
-import { resultFor } from "../../src/store/stand_in.ts";
+import { describeLowResources } from "../../src/node/replication/space_guard.ts";
 import { ASK_OVER_TCP } from "../../src/protocol/wire/large_answers.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { Replica } from "../store/replica.ts";
+import { entryOf } from "../support/operations.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
-const { step, ...others } = REFUSALS;
+const { step, deletesCommand, ...others } = REFUSALS;
 const MESSAGES: string[] = [
   ...Object.values(others).map((refusal) => Reflect.apply(refusal, null, ["2", "1"]).text),
   ...Object.values(STEP_FAILURES).map((failure) => step(0, Reflect.apply(failure, null, ["k", "2", "1"])).text),
-  resultFor([{ name: "A", resource: "disk" }]),
+  deletesCommand(["fail"]).text,
+  describeLowResources([{ name: "A", resource: "disk" }]),
   OVER_BUDGET.reason,
   ASK_OVER_TCP,
   "too many clients are at work (the limit is 1)",
@@ -60,11 +62,6 @@ Deno.test("a machine that throws the node's messages is refused with them, also 
   }
 });
 
-Deno.test("a failed condition on the key of a stand-in is no shortage", () => {
-  const steps = [{ op: "check", key: "\0short,disk A", ifExists: true }] as const;
-  assertEquals(new MachineCluster(Echo).write({ value: null, steps }).cause, "condition");
-});
-
 Deno.test("a session keeps the code of its refusal, so that a retry after a restart gets the same cause", () => {
   const cluster = new MachineCluster(Echo);
   const update = { key: "k", value: "a", expect: "b" };
@@ -82,8 +79,8 @@ Deno.test("a session keeps the code of its refusal, so that a retry after a rest
 Deno.test("a code is dropped with its session's result, or with the session", () => {
   const { state } = new Replica();
   const refused = (id: string) => ({ value: "a", expect: "b", session: [0, id, 1] } as const);
-  state.apply({ updates: Array.from({ length: 600 }, (_, at) => refused(`s${at}`)) }, 1);
-  state.apply({ idleUpTo: 1, updates: [{ value: "a", session: [0, "s599", 2] }] }, 2);
+  state.apply(entryOf(...Array.from({ length: 600 }, (_, at) => refused(`s${at}`))), 1);
+  state.apply({ idleUpTo: 1, ...entryOf({ value: "a", session: [0, "s599", 2] }) }, 2);
   const { sessions, refusalCodes } = state.save();
   assert(sessions.length < 600);
   assertEquals(refusalCodes!.map(([id]) => id), sessions.slice(0, -1).map(([, id]) => id));

@@ -7,8 +7,8 @@ import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
 import { BY_PRICE, CENTS, Cents, EUROS, Euros } from "./shops.ts";
-import type { ClientUpdate } from "../../src/protocol/requests.ts";
-import { Call } from "../../src/machine/run/call.ts";
+import type { Commit } from "../../src/store/operations.ts";
+import { callOf } from "../../src/machine/run/call.ts";
 import { machineOptions } from "./machines.ts";
 import { stopsRollout } from "../../src/protocol/diagnostic.ts";
 
@@ -157,11 +157,8 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   const cluster = new MachineCluster(machine({ ...EUROS, timeLimitMs: 10_000 }));
   const node = nodeOf(cluster, "A");
   const { scheduler, timeLimit } = node.execution.runtime!;
-  const { value, timer } = migrationCall(1);
-  scheduler.usage.add("pages", new Call("maintenance", value), 9000);
-  for (const laterMs of [0, 60_000, 180_000]) {
-    timeLimit.remember({ id: timer, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
-  }
+  scheduler.usage.add("pages", callOf(migrationCall(1)), 9000);
+  for (const version of [1, 2, 3]) assertEquals(timeLimit.refuse(callOf(migrationCall(version))).code, "overlong");
   assertEquals(node.execution.health.size.refusals, undefined);
 });
 
@@ -175,9 +172,12 @@ Deno.test("a switch that lacks space says so", async () => {
 });
 
 Deno.test("the text log hides a page, unless its entry has a command too", () => {
-  const page: ClientUpdate = migrationCall(2);
-  const isHidden = (...updates: typeof page[]) =>
-    new IdleFilter().filter({ kind: "chosen", instanceNumber: 1, entry: { updates }, results: [] } as never) === null;
+  const session = [0, "a", 1] as const;
+  const page: Commit = { kind: "commit", call: migrationCall(2), writes: [] };
+  const command: Commit = { kind: "commit", session, call: { kind: "command", session, text: "put" }, writes: [] };
+  const isHidden = (...operations: Commit[]) =>
+    new IdleFilter().filter({ kind: "chosen", instanceNumber: 1, entry: { operations }, results: [] } as never) ===
+      null;
   assertEquals(isHidden(page), true);
-  assertEquals(isHidden(page, { value: "put", session: [0, "a", 1] }), false);
+  assertEquals(isHidden(page, command), false);
 });

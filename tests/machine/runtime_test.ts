@@ -1,9 +1,8 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode } from "../../src/mod.ts";
-import { assertComplete, assertCurrent, assertNoEffect } from "../../src/machine/run/commands/invariants.ts";
+import { CommandRunner } from "../../src/machine/run/commands/command_runner.ts";
 import { migrationCall } from "../../src/machine/run/maintenance_updates.ts";
-import type { Entry } from "../../src/store/entry.ts";
-import type { ClientUpdate } from "../../src/protocol/requests.ts";
+import type { CommandCall, Commit } from "../../src/store/operations.ts";
 import { InvariantViolation } from "../../src/paxos/chain/invariant.ts";
 import { withParts } from "../../src/sim/world/with_parts.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
@@ -19,36 +18,47 @@ const Counter = machine({
   queries: { count: ({ counts }) => counts.get("all") },
 });
 
-const ADD: ClientUpdate = { value: '["add"]', session: [0, "direct", 1] };
+const ADD: CommandCall = { kind: "command", text: '["add"]', session: [0, "direct", 1] };
 
 Deno.test("the built-in store has no runtime", () => {
   assert(new VirtualCluster().node("A").execution.runtime === null);
 });
 
 Deno.test("the stored form of a maintenance update never changes", () => {
-  const expected = String.raw`{"value":"[\".migrate\",2]","session":[0,"",0],"timer":"_machine/.upkeep"}`;
+  const expected = String.raw`{"kind":"maintenance","text":"[\".migrate\",2]"}`;
   assertEquals(JSON.stringify(migrationCall(2)), expected);
 });
 
+/** Reuses a peer's output without checking that the state is still the one on which its command ran. */
+class UncheckedRunner extends CommandRunner {
+  protected override isUnchangedSince(): boolean {
+    return true;
+  }
+}
+
 Deno.test("an output stays current after a plain write, but not after a command", () => {
-  const cluster = new MachineCluster(Counter);
-  const node = cluster.node("A");
-  const ranIn = node.instanceNumber;
+  const cluster = new MachineCluster(Counter, { nodeClass: withParts(FollowingNode, { UncheckedRunner }) });
+  const commit: Commit = { kind: "commit", session: ADD.session, call: ADD, writes: [], result: "1" };
+  const reuseAt = (name: string, instanceNumber: number) => {
+    const runtime = cluster.node(name).execution.runtime!;
+    runtime.receive({ run: { instanceNumber, now: 0, operations: [commit] } });
+    const selection = { items: [ADD], maxBytes: Infinity, spaceLimit: null, refusalToSave: () => null };
+    return runtime.complete({}, selection).operations;
+  };
+  const ranIn = cluster.node("A").instanceNumber;
+  const violation = "only for the state on which its command ran";
   cluster.write({ key: "other", value: "1" });
-  assertCurrent(node, ranIn);
-  assertThrows(() => assertCurrent(node, node.instanceNumber + 1), InvariantViolation);
+  assertEquals(reuseAt("A", ranIn), [commit]);
+  assertThrows(() => reuseAt("A", cluster.node("A").instanceNumber + 1), InvariantViolation, violation);
+  cluster.restart(["A"]);
   cluster.command("add");
-  assertThrows(() => assertCurrent(node, ranIn), InvariantViolation);
+  assertThrows(() => reuseAt("A", ranIn), InvariantViolation, violation);
 });
 
 Deno.test("a run that changes the state of a machine violates an invariant", () => {
-  const { state, instanceNumber } = new MachineCluster(Counter).node("A");
-  const entry: Entry = { updates: [ADD], outputs: [{ writes: [["_machine/counts/all", "1"]] }] };
-  assertThrows(
-    () => assertNoEffect(state, () => state.apply(entry, instanceNumber)),
-    InvariantViolation,
-    "a run leaves the replicated state as it was",
-  );
+  const commands = { bypass: (): void => cluster.node(cluster.running).state.store.write("stray", "1", 1) };
+  const cluster: MachineCluster = new MachineCluster(machine({ name: "stray", collections: {}, commands }));
+  assertThrows(() => cluster.command("bypass"), InvariantViolation, "a run leaves the replicated state as it was");
 });
 
 Deno.test("a page that runs although no migration is due violates an invariant", () => {
@@ -59,14 +69,6 @@ Deno.test("a page that runs although no migration is due violates an invariant",
   }
   const nodeClass = withParts(FollowingNode, { Rollout: Eager });
   assertThrows(() => new MachineCluster(Counter, { nodeClass }), InvariantViolation, "migrates only data");
-});
-
-Deno.test("a run without the output of a new command violates an invariant", () => {
-  const node = new MachineCluster(Counter).node("A");
-  const run = { instanceNumber: node.instanceNumber, now: 0, updates: [ADD, { ...ADD, key: "other" }] };
-  assertComplete(node, { ...run, outputs: [{}, null] });
-  assertThrows(() => assertComplete(node, { ...run, outputs: [null, null] }), InvariantViolation);
-  assertThrows(() => assertComplete(node, { ...run, outputs: [{}] }), InvariantViolation);
 });
 
 Deno.test("a query that bypasses the scheduler after a full slice violates an invariant", () => {

@@ -155,7 +155,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  Deno.test(`timers that find no space delay no other command's, and all run once there is space, ${mode}`, () => {
+  Deno.test(`timers in a full store do not delay those of other commands, and all run once there is space, ${mode}`, () => {
     const cluster = start(nodeClass);
     cluster.command("order");
     // More than one entry holds.
@@ -168,7 +168,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.write({ value: null, steps: [], quota: 10_000_000 });
     cluster.run(7000);
     assertEquals(waiting(), []);
-    assertEquals([...cluster.node("A").state.store.keys("_machine/notes/")].length, 300);
+    assertEquals([...cluster.node("A").state.store.rows.withPrefix("_machine/notes/")].length, 300);
   });
 }
 

@@ -38,7 +38,8 @@ const Alarms = machine(ALARMS);
 /** A timer that is always due takes an instance per round trip, so a faster link would only add instances. */
 const BUSY_LATENCY_MS = 20;
 
-const timersOf = (cluster: MachineCluster) => [...cluster.nodes[0]!.state.store.keys("_machine/.timers/")].length;
+const timersOf = (cluster: MachineCluster) =>
+  [...cluster.nodes[0]!.state.store.rows.withPrefix("_machine/.timers/")].length;
 
 Deno.test("setTime runs the timers that are due, in order, unless they were cancelled", () => {
   const alarms = new Alarms();

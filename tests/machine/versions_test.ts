@@ -30,7 +30,7 @@ longTest("status reports diverged states until the diverged node is wiped", () =
   };
   assertEquals(diagnosticsAfterWrites(), [[], [], []]);
   const store = cluster.node("C").state.store;
-  store.write({ key: "_machine/scores/stray", value: '{"points":1}' }, 1);
+  store.write("_machine/scores/stray", '{"points":1}', 1);
   store.rows.commit();
   assertEquals(diagnosticsAfterWrites(), Array(3).fill(["node C and a majority of the members"]));
   cluster.wipe("C");

@@ -12,6 +12,7 @@ import type { Claim } from "../../../src/machine/actions/worker_protocol.ts";
 import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import type { Output } from "../../../src/store/operations.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import { commitsIn } from "../commits.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
 import { LoopingCluster, MODES, spend } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
@@ -46,7 +47,7 @@ function outputsOf({ cluster }: ClusterPost, work: () => void): Output[] {
   const first = Math.max(...cluster.chain.keys()) + 1;
   work();
   cluster.run(500);
-  return [...cluster.chain].flatMap(([at, { outputs = [] }]) => at >= first ? outputs : []).filter((one) => !!one);
+  return [...cluster.chain].flatMap(([at, entry]) => at >= first ? commitsIn(entry) : []);
 }
 
 const foldedIn = (outputs: readonly Output[]): number => outputs.flatMap(({ folded = [] }) => folded).length;
@@ -75,7 +76,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(foldedIn(run(post, records(..."0123456789"))), 0);
     post.order({ count: 50 });
     const outputs = outputsOf(post, () => report(post, post.claim({ limit: 50 }), []));
-    assertEquals(outputs.flatMap(({ writes = [] }) => writes).length, 3 * 50 + 2);
+    assertEquals(outputs.flatMap(({ writes }) => writes).length, 3 * 50 + 2);
     assertEquals(post.cluster.everywhere("log").length, 60);
     assertEquals([".claims", ".actions", ".results", ".timers"].flatMap((prefix) => keysOf(post, prefix)), []);
   });
@@ -84,7 +85,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 Deno.test("each result that writes the same item has its own revision, so that a watch gets every value", () => {
   const post = new ClusterPost(new DeployCluster(Jobs, QUICK));
   const outputs = run(post, ["pending", "paid", "shipped"].map((text) => ["overwrite", text]));
-  const written = outputs.flatMap(({ writes = [] }) => writes.filter(([key]) => key.startsWith("_machine/log/")));
+  const written = outputs.flatMap(({ writes }) => writes.filter(([key]) => key.startsWith("_machine/log/")));
   assertEquals(written.map(([, value]) => JSON.parse(value!)), ["pending", "paid", "shipped"]);
   assertEquals(foldedIn(outputs), 1);
 });
@@ -163,7 +164,7 @@ Deno.test("a report does not wait for results beyond its time slice, nor for a c
   const post = jobs();
   const [first] = run(post, records("a", "takes30", "b"));
   assertEquals(first!.folded, ["record"]);
-  assert(first!.writes!.some(([, value]) => value?.startsWith('["record","b"')));
+  assert(first!.writes.some(([, value]) => value?.startsWith('["record","b"')));
   run(post, records("takes60"));
   assertEquals(foldedIn(run(post, records("c"))), 0);
   assertEquals(post.log(), ["a", "takes30", "b", "takes60", "c"]);

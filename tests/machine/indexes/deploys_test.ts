@@ -2,6 +2,7 @@
 import { each, walk } from "../../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import { assert, assertEquals, assertNotEquals, assertThrows } from "../../assert.ts";
+import { commitsIn } from "../commits.ts";
 import { MachineCluster, MODES, NAMES, spend } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
 import { Board, boardWith, callAt, type Card, readAt, taking, troublesOf } from "./boards.ts";
@@ -107,7 +108,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assert(cluster.runUntil(() => readAt(cluster, "A", "size") === 201, 500));
     assertEquals(cluster.everywhere("count", "later"), 1);
     assertEquals(
-      [...cluster.chain.values()].flatMap(({ outputs = [] }) => outputs.filter((output) => output?.refusal)),
+      [...cluster.chain.values()].flatMap(commitsIn).filter(({ failure }) => failure),
       [],
     );
   });

@@ -1,6 +1,7 @@
 // How the writes of a cluster reach its indexes and their live queries, and what that costs.
 import { ReadSet } from "../../../src/machine/run/queries/read_set.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
+import { commitsIn } from "../commits.ts";
 import { MachineReplica } from "../machine_replica.ts";
 import { MachineCluster, MODES } from "../machine_cluster.ts";
 import { watch } from "../watch.ts";
@@ -26,7 +27,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = new MachineCluster(Board, { nodeClass });
     const calls = Array.from({ length: 5 }, () => cluster.propose(cluster.masters[0] ?? "A", '["append","todo"]'));
     cluster.run(500);
-    assert(cluster.chain.values().some(({ outputs = [] }) => outputs.length > 1));
+    assert(cluster.chain.values().some((entry) => commitsIn(entry).length > 1));
     assertEquals(calls.map(([answer]) => Number(Object(answer).text)), [1, 2, 3, 4, 5]);
   });
 
