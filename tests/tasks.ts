@@ -76,6 +76,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     ]],
     "pictures": ["tests/pictures/make.ts", "The pictures in the documents"],
     "pin": ["tests/sim/bugs/pin.ts", "New seeds for the planted bugs whose pins no longer hold"],
+    "votes": ["tests/promises/record_votes.ts", "The states that release 0.9 makes of random votes"],
     "record": ["tests/promises/record.ts", "A recording of a release, for the tests of stored data"],
   },
 };

@@ -1,35 +1,30 @@
 // Converts a vote that release 0.9 has saved. Another node may have applied it under that release, and acknowledged
 // it, so the result must have the same effect on all that a checksum covers. It depends only on the vote and on the
 // state of its instance, so every node computes the same.
-import { FAILED_PREFIX, MACHINE_PREFIX } from "../machine/machine_keys.ts";
-import { isCommand } from "../machine/run/call.ts";
-import { Commits, isFinal, refusalOfWrite, type SpaceLimit, UNLIMITED } from "../machine/run/commands/commits.ts";
+import { MACHINE_PREFIX } from "../machine/machine_keys.ts";
+import { runsInFullStore } from "../machine/run/built_ins.ts";
+import { callOf, isCommand } from "../machine/run/call.ts";
+import { refusalOfWrite, UNLIMITED } from "../machine/run/commands/commits.ts";
+import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
 import { writesToEnd } from "../machine/run/commands/outputs.ts";
 import { MachineData } from "../machine/run/machine_data.ts";
 import type { MachineState } from "../machine/run/machine_state.ts";
+import { isMigration } from "../machine/run/maintenance_updates.ts";
 import { DROPPED_KEY, droppedIn, failedRow, KEPT_PREFIX } from "../machine/timers/timer_rows.ts";
 import type { Acceptor, AcceptorState } from "../paxos/instance/acceptor.ts";
 import type { ClientUpdate } from "../protocol/requests.ts";
+import { isInstanceFull } from "../store/apply.ts";
 import { ChainState } from "../store/chain_state.ts";
+import { unmetExpectation } from "../store/conditions.ts";
 import type { Entry } from "../store/entry.ts";
-import { MAX_KEYS } from "../store/limits.ts";
+import { ALL_VALUES, MAX_KEYS } from "../store/limits.ts";
+import { isLong, keepResult } from "../store/long_results.ts";
 import { Members } from "../store/members.ts";
-import type {
-  Commit,
-  DueTimer,
-  Invocation,
-  Operation,
-  OperationResult,
-  Output,
-  Policy,
-  Put,
-  Transaction,
-  Write,
-} from "../store/operations.ts";
-import { type Refusal, type RefusalCode, REFUSALS } from "../store/refusals.ts";
-import { rowBytes, storedBytes } from "../store/rows/row.ts";
-import type { Row, Step } from "../store/steps.ts";
-import { LOCK_POLICY } from "./execution/updates.ts";
+import type { Commit, Invocation, Operation, Policy, Put, Transaction, Write } from "../store/operations.ts";
+import { causeOfCode, type Refusal, type RefusalCode, REFUSALS } from "../store/refusals.ts";
+import { isRenewal, POSITIONS, revisionAt, type Step } from "../store/steps.ts";
+import { runSteps, writeKey } from "../store/transactions.ts";
+import { OldLimits, type Origin, type SpaceLimit } from "./old_limits.ts";
 
 /** `timer` is the key of a timer's row, or `MAINTENANCE_KEY`. The session is then a placeholder. */
 export type OldUpdate = ClientUpdate & Readonly<{ timer?: string; token?: string }>;
@@ -41,6 +36,7 @@ export interface OldOutput {
   readonly code?: RefusalCode;
   readonly data?: string;
   readonly lacksRoom?: boolean;
+  readonly isCut?: boolean;
   readonly folded?: readonly string[];
 }
 
@@ -48,21 +44,23 @@ export interface OldEntry extends Omit<Entry, "operations"> {
   readonly updates?: readonly OldUpdate[];
   /** By position. A duplicate has `null`. */
   readonly outputs?: readonly (OldOutput | null)[];
-  readonly shortage?: Readonly<{ result: string; maxBytes: number; maxLeaseBytes: number }>;
+  readonly shortage?: SpaceLimit;
 }
 
 const MAINTENANCE_KEY = `${MACHINE_PREFIX}.upkeep`;
 /** A transaction that checks a key with this prefix stood for a write that no quorum had space for. */
 const NO_SPACE_PREFIX = "\0short";
-/** Failed timers counted as free space, up to this share of the store's limits. */
-const RECLAIMABLE_SHARE = 1 / 10;
+/** A session keeps the text of a refusal, and its size decides when sessions are evicted. */
+const OUTDATED_RESTORE = "migrations have changed the state machine's version: restore it with paxos 0.7 or later";
+/** For what 0.9 has let pass, so that today's limits cannot refuse it. */
+const PASSED: Policy = { ...UNLIMITED, reserveKeys: MAX_KEYS, overwritesElections: true };
 
 const ORIGINALS = new WeakMap<Entry, OldEntry>();
 
 /** Returns the vote with operations, for the state before its instance. That state is not changed. */
 export function convertVote(vote: OldEntry, state: MachineState, instanceNumber: number): Entry {
   const { updates, outputs = [], shortage: _, ...rest } = vote;
-  if (updates === undefined) return vote;
+  if (updates === undefined) return rest;
   const trial = new Trial(state, instanceNumber, vote);
   for (const [at, update] of updates.entries()) if (!trial.add(update, outputs[at] ?? null)) break;
   const entry = { ...rest, operations: trial.operations };
@@ -82,158 +80,182 @@ export function storedAcceptor(acceptor: AcceptorState<Entry>): AcceptorState<En
   return original ? { ...acceptor, acceptedValue: original } : acceptor;
 }
 
-/** Applies the operations to a copy of the state as it makes them, because each depends on the earlier ones. */
+/**
+ * Applies the updates to a copy of the state under the rules of 0.9. Each becomes an operation whose outcome is fixed:
+ * a refusal, or writes without limits.
+ */
 class Trial {
   readonly operations: Operation[] = [];
   readonly #state = new ChainState(new Members([]));
   readonly #data: MachineData | null;
-  readonly #limit: SpaceLimit | null;
-  readonly #failedTimers = { bytes: 0, keys: 0 };
+  readonly #limits: OldLimits;
+  #position = -1;
 
   constructor(state: MachineState, private readonly instanceNumber: number, { idleUpTo, now = 0, shortage }: OldEntry) {
     const { program, runs } = state;
     this.#state.restore(state.save());
     this.#state.sessions.limits = state.sessions.limits;
     this.#state.apply({ now, ...(idleUpTo !== undefined && { idleUpTo }) }, instanceNumber);
-    const { store } = this.#state;
+    const { store, quota } = this.#state;
     this.#data = program && new MachineData(store, program, () => runs!.version);
-    this.#limit = shortage ? { ...shortage, refusal: { code: "shortage", text: shortage.result } } : null;
-    const count = (row: Row, sign: number): void => {
-      if (program === null || !row[0].startsWith(FAILED_PREFIX)) return;
-      this.#failedTimers.bytes += sign * rowBytes(row);
-      this.#failedTimers.keys += sign;
-    };
-    for (const row of store.rows.withPrefix(FAILED_PREFIX)) count(row, 1);
-    store.contents.rowListeners.add(count);
+    this.#limits = new OldLimits(store, quota, program !== null, shortage);
+  }
+
+  get #revision(): number {
+    return revisionAt(this.instanceNumber, this.#position);
   }
 
   /** Returns whether the entry goes on. */
   add(update: OldUpdate, output: OldOutput | null): boolean {
-    const { session, quota } = update;
-    // The quota changes only after the entry.
-    if (quota !== undefined) this.operations.push({ kind: "quota", session, bytes: quota });
-    else if (this.#data === null || !isCommand(update)) this.#addWrite(update);
-    else return this.#addCall(callOf(update), output, this.#data);
-    return true;
+    const { sessions, store } = this.#state;
+    const skips = update.batch?.length ?? output?.folded?.length ?? 0;
+    this.#position += 1 + skips;
+    if (this.#position >= POSITIONS - 1 || isInstanceFull(store)) return false;
+    const isNew = update.timer !== undefined || sessions.screen(update, this.instanceNumber) === null;
+    if (this.#data === null || !isCommand(update)) {
+      this.operations.push(this.#write(update, isNew));
+      return true;
+    }
+    // A new command without an output stayed pending, with all after it.
+    if (isNew && output === null) return false;
+    const call = invocationOf(update);
+    const base: Commit = { kind: "commit", call, writes: [], skips, ...(output?.isCut && { isCut: true }) };
+    const commit = isNew ? this.#call(base, output!) : { ...base, failure: REFUSALS.duplicate() };
+    this.operations.push("session" in call ? { ...commit, session: call.session } : commit);
+    if (isNew && "session" in call) this.#record(update, commit.failure, commit.result);
+    // The later commands have run on top of these writes. If the store refuses them, the code is its own.
+    return !output?.writes?.length || (isNew && commit.failure?.code === failureOf(output)?.code);
   }
 
-  #addWrite({ session, steps, restores = false, key = "", value, expect, expectInstance }: OldUpdate): void {
+  #record({ session }: OldUpdate, refusal: Refusal | null | undefined, result?: string): void {
+    const applied = { kind: "applied", revision: this.#revision, ...(result !== undefined && { result }) } as const;
+    this.#state.sessions.record(session, this.instanceNumber, refusal ? { kind: "refused", ...refusal } : applied);
+  }
+
+  #write(update: OldUpdate, isNew: boolean): Operation {
+    const { session, quota, steps, restores = false, key = "", value, expect, expectInstance } = update;
     const conditions = {
       ...(expect !== undefined && { expect }),
       ...(expectInstance !== undefined && { expectInstance }),
     };
     const write: Put | Transaction = steps === undefined
-      ? { kind: "put", session, key, value, ...conditions }
-      : { kind: "transaction", session, steps, restores };
-    const refusal = this.#refusalOf(write);
+      ? { kind: "put", session, key, value, ...conditions, policy: PASSED }
+      : { kind: "transaction", session, steps, restores, policy: PASSED };
+    const usesLease = steps?.some((step) => step.op === "set" && (step.lease ?? step.ifLease) !== undefined);
+    const origin = { kind: usesLease ? "lock" : "client" } as const;
+    const refusal = isNew ? this.#limits.attempt(write, this.#revision, origin, () => this.#change(write)) : null;
+    if (isNew) this.#record(update, refusal);
+    // A full session table admits a renewal by its steps, and took the empty ones of a quota change for one.
+    if (quota !== undefined) return { kind: "quota", session, bytes: quota, ...(steps && { steps }) };
+    if (refusal === null || isRenewal(steps)) return write;
+    if (!restores || this.#data === null) return { kind: "rejection", session, refusal };
     // A refused restore counted as a change of the machine's data, as every commit does.
-    const call = { kind: "command", session, text: "" } as const;
-    if (refusal !== null && restores) this.#push({ kind: "commit", session, call, writes: [], failure: refusal });
-    else if (refusal !== null) this.#push({ kind: "rejection", session, refusal });
-    else {
-      const usesLease = steps?.some((step) => step.op === "set" && (step.lease ?? step.ifLease) !== undefined);
-      const policy = this.#withReclaimable(usesLease ? LOCK_POLICY : {}, steps?.flatMap(writeOf) ?? []);
-      const result = this.#push({ ...write, policy: { ...policy, overwritesElections: true } });
-      const first = steps?.[0];
-      if (result.kind !== "refused" || first?.op !== "check" || !first.key.startsWith(NO_SPACE_PREFIX)) return;
-      this.operations.splice(-1, 1, { kind: "rejection", session, refusal: { code: "shortage", text: result.text } });
-    }
+    return { kind: "commit", session, call: { kind: "command", session, text: "" }, writes: [], failure: refusal };
   }
 
-  /** Deleting a prefix was refused only if it had keys of the machine. */
-  #refusalOf(write: Put | Transaction): Refusal | null {
-    if (this.#data === null) return null;
-    const { rows } = this.#state.store;
-    const isHarmless = (step: Step): boolean => {
-      if (step.op !== "delete" || !step.prefix) return false;
-      const [row] = rows.withPrefix(step.key.length > MACHINE_PREFIX.length ? step.key : MACHINE_PREFIX);
-      return row === undefined;
-    };
-    const checked = write.kind === "put" ? write : { ...write, steps: write.steps.filter((step) => !isHarmless(step)) };
-    return refusalOfWrite(checked, this.#data);
+  /** Makes a client's changes provisionally. Returns why they are refused, or `null`. */
+  #change(write: Put | Transaction): Refusal | null {
+    const { store } = this.#state;
+    const scope = { store, revision: this.#revision, policy: PASSED };
+    if (write.kind === "put") {
+      return this.#refusalOfKey(write.key) ?? unmetExpectation(write, store) ?? writeKey(scope, write.key, write.value);
+    }
+    for (const [at, step] of write.steps.entries()) {
+      const refusal = this.#refusalOfStep(write, step);
+      // The conditions of a refused step came first. Its failure must name its place in the whole transaction.
+      const failure = runSteps(scope, [refusal === null ? step : { ...step, op: "check" } as Step]) ?? refusal;
+      if (failure?.code === "step") {
+        const code = step.op === "check" && step.key.startsWith(NO_SPACE_PREFIX) ? "shortage" : "step";
+        return { code, text: failure.text.replace("steps[0]", `steps[${at}]`) };
+      }
+      if (failure !== null) return failure;
+    }
+    return null;
   }
 
-  #addCall(call: Invocation, given: OldOutput | null, data: MachineData): boolean {
-    const { sessions, store: { rows } } = this.#state;
-    const isKnown = "session" in call && sessions.resultOf(call, this.instanceNumber) !== null;
-    // A new command without an output stayed pending, with all after it.
-    if (given === null && !isKnown) return false;
-    const output = given === null ? { writes: [], failure: REFUSALS.duplicate() } : outputOf(given);
-    const hasEnded = call.kind === "timer" && rows.get(call.key) === undefined;
-    if (hasEnded || data.version().isRestoring) {
-      this.#push({ ...this.#commitOf(call, { ...output, writes: [], failure: REFUSALS.restoring() }), writes: [] });
-      return output.writes.length === 0;
+  #refusalOfKey(key: string): Refusal | null {
+    if (key === ALL_VALUES) return REFUSALS.reservedKey(key);
+    return this.#data !== null && key.startsWith(MACHINE_PREFIX) ? REFUSALS.machineKey(key) : null;
+  }
+
+  #refusalOfStep(write: Transaction, step: Step): Refusal | null {
+    if (step.op !== "set" && step.op !== "delete") return null;
+    if (write.restores) {
+      const refusal = this.#data && refusalOfWrite({ ...write, steps: [step] }, this.#data);
+      return refusal && { ...refusal, text: OUTDATED_RESTORE };
     }
-    if (call.kind === "timer" && output.failure !== undefined && isFinal(output.failure)) {
-      this.#addFailedTimer(call, output.failure);
-      return true;
-    }
-    const commit = this.#commitOf(call, output);
-    const result = this.#push(commit);
-    if (call.kind === "timer" && commit.failure === undefined && result.kind === "refused" && isFinal(result)) {
-      this.operations.pop();
-      this.#addFailedTimer(call, { code: result.code, text: result.text });
-      return false;
-    }
-    // If the store has refused the commit, applying it ends the entry anyway.
-    return commit.failure === output.failure || output.writes.length === 0;
+    if (step.op === "set" || !step.prefix) return this.#refusalOfKey(step.key);
+    // Deleting a prefix was refused only if it had keys of the machine.
+    const [row] = this.#state.store.rows.withPrefix(MACHINE_PREFIX.startsWith(step.key) ? MACHINE_PREFIX : step.key);
+    if (this.#data === null || row === undefined) return null;
+    return row[0] === MACHINE_PREFIX ? REFUSALS.machinePrefix(MACHINE_PREFIX) : this.#refusalOfKey(row[0]);
+  }
+
+  /** Completes the empty commit of a new call. */
+  #call(base: Commit, given: OldOutput): Commit {
+    const { writes = [], result, lacksRoom, folded } = given;
+    const { call } = base;
+    const hasEnded = call.kind === "timer" && this.#state.store.rows.get(call.key) === undefined;
+    if (hasEnded || this.#data!.version().isRestoring) return { ...base, failure: REFUSALS.restoring() };
+    const failure = failureOf(given);
+    // What timers write is charged to no token.
+    const token = folded === undefined && "token" in call && { token: call.token! };
+    const output = { writes, ...token, ...(failure && { failure }), ...(result !== undefined && { result }) };
+    const origin = this.#originOf(call, writes, failure === undefined);
+    const commit = failure && writes.length === 0
+      ? { ...base, failure }
+      : this.#commit(base, { ...output, ...(folded && { folded }) }, origin);
+    if (call.kind !== "timer" || commit.failure === undefined) return commit;
+    const { code } = commit.failure;
+    const isRetried = failure ? lacksRoom || code === "unavailable" : causeOfCode(code) === "no_room";
+    return isRetried ? commit : this.#endTimer(base, call.key, commit.failure, origin);
+  }
+
+  #originOf(call: Invocation, writes: readonly Write[], succeeds: boolean): Origin {
+    if (call.kind === "maintenance") return { kind: isMigration(call) ? "page" : "exempt" };
+    const hasKey = call.kind === "command" && call.idempotencyKey !== undefined;
+    const answers = hasKey ? writes.filter(([key]) => key.startsWith(IDEMPOTENCY_PREFIX)) : [];
+    const keepsOnlyAnswer = hasKey && answers.length === writes.length;
+    if (call.kind !== "batch" && !keepsOnlyAnswer && runsInFullStore(callOf(call))) return { kind: "exempt" };
+    const added = answers.filter(([key]) => this.#state.store.rows.get(key) === undefined);
+    return { kind: "command", answerRows: succeeds ? added.length : 0 };
   }
 
   /** A record that did not fit was only counted, unless it had the result of an action. */
-  #addFailedTimer(call: DueTimer, failure: Refusal): void {
+  #endTimer(base: Commit, key: string, failure: Refusal, origin: Origin): Commit {
     const { now, store: { rows } } = this.#state;
-    const ending = writesToEnd(rows, call.key, now);
-    const record = failedRow(rows.get(call.key)!, now, failure.text);
-    const recorded = this.#commitOf(call, { writes: [...ending, record] });
-    const isRecorded = this.#push(recorded).kind === "applied";
-    this.operations.pop();
-    if (isRecorded) return void this.operations.push({ ...recorded, failure });
+    const ending = writesToEnd(rows, key, now);
+    const record = failedRow(rows.get(key)!, now, failure.text);
+    const recorded = this.#commit(base, { writes: [...ending, record], failure }, origin);
+    if (recorded.writes.length > 0 || record[0].startsWith(KEPT_PREFIX)) return recorded;
     const count: Write = [DROPPED_KEY, String(droppedIn(rows.get(DROPPED_KEY)?.[1]) + 1)];
-    const writes = record[0].startsWith(KEPT_PREFIX) ? [] : [...ending, count];
-    this.#push({ kind: "commit", call, writes, failure, policy: this.#withReclaimable(UNLIMITED, []) });
+    return this.#commit(base, { writes: [...ending, count], failure }, { kind: "exempt" });
   }
 
-  #commitOf(call: Invocation, output: Output): Commit {
-    const { token, ...commit } = new Commits(this.#data!, this.#state.quota, this.#state.now, this.#limit).add(
-      call,
-      output,
-    );
-    // A token was charged only for what was committed.
-    const isCharged = token !== undefined && (commit.failure === undefined || commit.writes.length > 0);
-    const skips = output.folded?.length ?? commit.skips ?? 0;
-    return {
-      ...commit,
-      ...(isCharged && { token }),
-      skips,
-      policy: this.#withReclaimable(commit.policy ?? {}, commit.writes),
-    };
-  }
-
-  /** Adds the space of the timers that have failed once these writes are made. */
-  #withReclaimable({ reserveBytes = 0, reserveKeys = 0 }: Policy, writes: readonly Write[]): Policy {
-    const { quota, store: { rows } } = this.#state;
-    let { bytes, keys } = this.#failedTimers;
-    for (
-      const [key, value] of new Map(this.#data === null ? [] : writes.filter(([key]) => key.startsWith(FAILED_PREFIX)))
-    ) {
-      const old = rows.get(key);
-      bytes += (value === null ? 0 : storedBytes(key, value)) - (old === undefined ? 0 : rowBytes(old));
-      keys += Number(value !== null) - Number(old !== undefined);
-    }
-    return {
-      reserveBytes: reserveBytes + Math.min(bytes, Math.floor(RECLAIMABLE_SHARE * quota)),
-      reserveKeys: reserveKeys + Math.min(keys, RECLAIMABLE_SHARE * MAX_KEYS),
-    };
-  }
-
-  #push(operation: Operation): OperationResult {
-    this.operations.push(operation);
-    const tried = operation.kind === "commit" ? { ...operation, skips: 0 } : operation;
-    return this.#state.apply({ operations: [tried] }, this.instanceNumber)[0]!;
+  /** Returns the commit with this output, or with the store's refusal of it. */
+  #commit(base: Commit, output: Partial<Commit> & Pick<Commit, "writes">, origin: Origin): Commit {
+    const { store } = this.#state;
+    const { call } = base;
+    const { result } = output;
+    let { writes } = output;
+    const addsHeader = this.#data!.version().isEmpty && writes.some(([, value]) => value !== null) &&
+      !writes.some(([key]) => key === MACHINE_PREFIX);
+    if (addsHeader) writes = [...writes, [MACHINE_PREFIX, this.#data!.firstHeader]];
+    const commit = { ...base, ...output, writes, policy: PASSED };
+    const failure = this.#limits.attempt(commit, this.#revision, origin, () => {
+      for (const [key, value] of writes) store.write(key, value, this.#revision);
+      if ("session" in call && isLong(result)) keepResult(store, call.session[1], result, this.#revision);
+      return null;
+    });
+    return failure === null ? commit : { ...base, failure };
   }
 }
 
-function callOf({ session, value, timer, token, idempotencyKey, batch }: OldUpdate): Invocation {
+function failureOf({ refusal, code = "machine", data }: OldOutput): Refusal | undefined {
+  return refusal === undefined ? undefined : { code, text: refusal, ...(data && { data }) };
+}
+
+function invocationOf({ session, value, timer, token, idempotencyKey, batch }: OldUpdate): Invocation {
   const text = value ?? "";
   if (timer !== undefined) {
     return timer === MAINTENANCE_KEY ? { kind: "maintenance", text } : { kind: "timer", key: timer, text };
@@ -241,13 +263,4 @@ function callOf({ session, value, timer, token, idempotencyKey, batch }: OldUpda
   const caller = { session, ...(token !== undefined && { token }) };
   if (batch !== undefined) return { kind: "batch", series: "old", commands: batch, ...caller };
   return { kind: "command", text, ...caller, ...(idempotencyKey !== undefined && { idempotencyKey }) };
-}
-
-function outputOf({ writes = [], result, refusal, code = "machine", data, lacksRoom, folded }: OldOutput): Output {
-  if (refusal === undefined) return { writes, ...(result !== undefined && { result }), ...(folded && { folded }) };
-  return { writes, failure: { code: lacksRoom ? "shortage" : code, text: refusal, ...(data && { data }) } };
-}
-
-function writeOf(step: Step): Write[] {
-  return step.op === "set" ? [[step.key, step.value]] : step.op === "delete" && !step.prefix ? [[step.key, null]] : [];
 }

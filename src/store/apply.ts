@@ -70,7 +70,8 @@ function change(store: Store, operation: Operation, revision: number, policy: Po
   }
 }
 
-function rollBack(store: Store, { kind }: Operation): void {
+/** Undoes the provisional changes, and counts that work towards a full instance. */
+export function rollBack(store: Store, { kind }: Operation): void {
   const { rows, leases } = store;
   const count = rows.replaced.size + leases.replaced.size;
   if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
@@ -83,7 +84,7 @@ function rollBack(store: Store, { kind }: Operation): void {
  * Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions
  * succeed in a full store.
  */
-function exceededLimit(
+export function exceededLimit(
   store: Store,
   before: Size,
   { changes, weight }: Provisional,

@@ -175,8 +175,9 @@ export class Sessions {
     instanceNumber: number,
     outcome: Outcome & { kind: "applied" | "refused" },
   ): void {
-    if (this.#refusalCodes.delete(id)) this.#dropData(id);
+    this.#dropData(id);
     if (outcome.kind === "applied") {
+      this.#refusalCodes.delete(id);
       // The session has space for a result or for the position.
       const { result, revision = 0 } = outcome;
       const kept = result === undefined ? revision % POSITIONS : isLong(result) ? LONG_RESULT : result;

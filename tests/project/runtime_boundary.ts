@@ -42,7 +42,7 @@ const HIDDEN_FROM_STRATEGIES = /^(timer|outputs|machine|createMachine|runWithin)
 
 /** The conversion of an old vote is exempt, because it must redo what replicas of 0.9 did with a machine's rows. */
 function isBesideRuntime(path: string): boolean {
-  return path.startsWith("src/node/") && path !== "src/node/old_vote.ts";
+  return path.startsWith("src/node/") && !/\/old_(vote|limits)\.ts$/.test(path);
 }
 
 function isRuntime(path: string): boolean {

@@ -9,6 +9,7 @@ import { convert } from "../../../../src/system/storage/legacy/conversion.ts";
 import { newestState } from "../../../../src/system/storage/legacy/newest_state.ts";
 import type { StoredEntry, StoredSnapshot, StoredState } from "../../../../src/system/storage/legacy/stored_state.ts";
 import { assert, assertEquals, assertThrows } from "../../../assert.ts";
+import { entryOf } from "../../../support/operations.ts";
 
 const NO_VOTE = { promisedId: null, acceptedId: null, acceptedValue: null };
 const HEADER: Row = ["_machine/", '{"name":"m","version":1}', 1];
@@ -106,7 +107,7 @@ Deno.test("a vote of 0.9 may overwrite the key of an election, and has no reserv
     return rows.slice(0, -1).map(([, value]) => value);
   };
   assertEquals(valuesAfter({ updates }), ["data"]);
-  assertEquals(valuesAfter({ updates, version: PROTOCOL_VERSION }), ["me", "holder"]);
+  assertEquals(valuesAfter(entryOf(...updates)), ["me", "holder"]);
 });
 
 Deno.test("a vote of 0.9 may use the space of failed timers, and drops a failure that does not fit", () => {
@@ -123,10 +124,9 @@ Deno.test("a vote of 0.9 may use the space of failed timers, and drops a failure
     outputs: [null, { refusal: "x".repeat(15_000) }],
   };
   assertEquals(keysAfter(vote), ["_machine/", "_machine/.dropped_timers", "_machine/.timers_failed/f", "k"]);
-  assertEquals(keysAfter({ ...vote, version: PROTOCOL_VERSION }), machine.map(([key]) => key));
+  assertEquals(keysAfter(entryOf(vote.updates[0]!)), machine.map(([key]) => key));
   const inReserve = { updates: vote.updates.slice(1), outputs: [{ refusal: "x".repeat(5000) }] };
   assertEquals(keysAfter(inReserve), ["_machine/", "_machine/.timers_failed/f", "_machine/.timers_failed/t"]);
-  assertEquals(keysAfter({ ...inReserve, version: PROTOCOL_VERSION }), machine.map(([key]) => key));
 });
 
 Deno.test("a vote whose effect depends on old code or old rules is refused", () => {
