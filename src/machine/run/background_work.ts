@@ -1,5 +1,5 @@
 import type { Entry } from "../../store/entry.ts";
-import type { CommitResult, DueTimer, Output, SingleCall } from "../../store/operations.ts";
+import type { CommitResult, DueTimer, Operation, Output, SingleCall } from "../../store/operations.ts";
 import { describeText } from "../../store/entry_text.ts";
 import { updateBytes } from "../../store/sizes.ts";
 import type { Rollout } from "../deploys/rollout.ts";
@@ -12,7 +12,7 @@ import type { PageLimits } from "./commands/speculation.ts";
 import { TIMERS } from "../program.ts";
 import { isClosedBy, isExclusive } from "../deploys/layout.ts";
 import { callOf } from "./call.ts";
-import { TIMER_PREFIX } from "../machine_keys.ts";
+import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { dueTimer } from "../timers/timer_rows.ts";
 import { rowNamedBy } from "./built_ins.ts";
 
@@ -73,6 +73,8 @@ export class BackgroundWork {
    * `MAX_BESIDE_CLIENTS` applied to the next entry.
    */
   #followsResults = false;
+  /** Whether the last review found nothing due, and no entry since could have changed that. */
+  #isIdle = false;
 
   constructor(
     private readonly node: MachineNode,
@@ -143,14 +145,22 @@ export class BackgroundWork {
     if (!this.#pageGoesFirst) yield* pages;
   }
 
+  /** While this is true, an entry needs no `review`. */
+  get isIdle(): boolean {
+    return this.#isIdle;
+  }
+
   /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
   review(): void {
     const { env, out, settings } = this.node;
     const queue = this.#queue;
+    this.#isIdle = false;
     if (!this.#mayRun) return void (this.#nextAt = Infinity);
     const now = this.time.forQuery;
     const [next] = this.#work(now);
     if (next === undefined && !this.#runsTimers) return void (this.#nextAt = Infinity);
+    // A search that has stopped early must go on.
+    this.#isIdle = next === undefined && queue.searchAt > now;
     // The members' delays (`TURN_MS`) count from when a timer can first run, which may be long after it was due.
     this.#nextAt = next === undefined ? Math.max(queue.searchAt, now) : Math.min(this.#nextAt, now);
     const waitMs = next === undefined ? this.#nextAt - now : this.#waitMs();
@@ -209,8 +219,9 @@ export class BackgroundWork {
   }
 
   /** Call this after each entry. */
-  applied({ lease }: Entry, results: readonly CommitResult[]): void {
+  applied({ lease, operations = [] }: Entry, results: readonly CommitResult[]): void {
     const { env, name, out, paxos, promisedEarlier } = this.node;
+    this.#isIdle &&= !operations.some(mayAddWork);
     this.#followsResults = false;
     let hasWork = false;
     for (const result of results) {
@@ -240,4 +251,10 @@ export class BackgroundWork {
   leaveToPeer(): void {
     this.#leftUntilMs = this.node.env.now() + this.#turnMs;
   }
+}
+
+/** Timers and all that maintenance looks at are in the machine's own rows, whose names start with a dot. */
+function mayAddWork(operation: Operation): boolean {
+  if (operation.kind === "transaction") return operation.restores === true;
+  return operation.kind === "commit" && operation.writes.some(([key]) => key[MACHINE_PREFIX.length] === ".");
 }

@@ -108,7 +108,14 @@ export class MachineRuntime {
     this.scheduler.decided();
   }
 
-  /** Call this at the start, and whenever the state has changed. */
+  /** Call this once the instance after an entry has begun. */
+  advanced(): void {
+    if (!this.rollout.isSettled || !this.background.isIdle) return this.review();
+    this.node.replication.time.review();
+    this.#indexer.schedule();
+  }
+
+  /** Call this at the start, and after a snapshot was installed. */
   review(): void {
     this.node.replication.time.review();
     if (!this.rollout.isSettled) this.#reviewBuild();

@@ -115,7 +115,7 @@ export class Execution {
     if (this.node.replication.proposals.size < size) this.progress.settled();
     this.leaseExpiry.review();
     this.reads.review();
-    this.runtime?.review();
+    this.runtime?.advanced();
   }
 
   /** Notifies the handlers that the node started or installed a snapshot. */
