@@ -15,7 +15,7 @@ const MAX_STEP_KEY_LENGTH = 60;
 const LIKE_SYNTAX = /^$|^["(\s]|[\s,]$|\.\.\.$|,\s|\s(=|if)(\s|$)|\(no effect/;
 /** Matches a value that begins like another part of an entry. */
 const LIKE_PART =
-  /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|batch of|rejection of|and \d+)\s/;
+  /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|maintenance|batch of|rejection of|and \d+)\s/;
 
 /** Describes a key with its value. A call has no key, and its text as the value. */
 type DescribeWrite = (write: Command) => string;
@@ -153,7 +153,7 @@ export function describeItem(item: Operation | Invocation, write: DescribeWrite)
       return `batch of ${item.commands.map(([text]) => write({ value: text })).join(" and ")}`;
     case "timer":
     case "maintenance":
-      return `timer ${write({ value: item.text })}`;
+      return `${item.kind} ${write({ value: item.text })}`;
   }
 }
 

@@ -9,6 +9,8 @@ import {
   describeMessage,
   describeRequest,
   describeResult,
+  excerpt,
+  isMachineCommand,
 } from "../../protocol/describe_messages.ts";
 import { describeApplied, describeKey } from "../../store/entry_text.ts";
 import { MAX_LOGGED_LENGTH } from "../../store/limits.ts";
@@ -125,9 +127,19 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
 /** Example: `accept 4.A @3 "x"`, for proposal 4.A in instance 3. */
 function summaryOf(message: Message): string {
   if (!("type" in message)) return cut("result" in message ? responseText(message) : requestText(message));
-  if (message.type !== "accept") return cut(describeMessage(message, describeLiteralWrite));
+  if (message.type !== "accept") return cut(describeMessage(message, describeFirstWrites()));
   // A long entry must not push out the decision that the accept carries.
-  return cut(describeMessage({ ...message, decidedId: null }, describeLiteralWrite)) + describeDecided(message);
+  return cut(describeMessage({ ...message, decidedId: null }, describeFirstWrites())) + describeDecided(message);
+}
+
+/** Describes the writes of one message, except for those that its summary cannot reach. */
+function describeFirstWrites(): typeof describeLiteralWrite {
+  let length = 0;
+  return (write) => {
+    const text = length > MAX_SUMMARY_LENGTH ? "" : describeLiteralWrite(write);
+    length += text.length;
+    return text;
+  };
 }
 
 function cut(text: string): string {
@@ -148,10 +160,11 @@ function fullText(message: Message): string {
  */
 function requestText(request: ClientRequest): string {
   switch (request.operation) {
-    case "get":
-      return `request to get ${request.key ? describeKey(request.key) : "the value"}${
-        request.local ? " from this node's copy" : ""
-      }`;
+    case "get": {
+      const { key, local } = request;
+      const subject = !key ? "the value" : isMachineCommand(key) ? excerpt(key) : describeKey(key);
+      return `request to get ${subject}${local ? " from this node's copy" : ""}`;
+    }
     case "open":
       return "request to open a session";
     case "explain":
@@ -159,7 +172,7 @@ function requestText(request: ClientRequest): string {
     case "leases":
       return "request for the leases";
     default:
-      return describeRequest(request, describeLiteralWrite);
+      return describeRequest(request, describeFirstWrites());
   }
 }
 
