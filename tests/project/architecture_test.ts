@@ -1,6 +1,6 @@
 // Checks architecture.md, design.md and the reading list against the source.
 import { readdirSync } from "node:fs";
-import type { Client } from "../../src/client/client.ts";
+import type { PaxosClient } from "../../src/client/client.ts";
 import { loadComposition } from "../../src/server/user_code/node_file.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -12,7 +12,7 @@ import { GROUPS } from "./layers.ts";
 const page = () => read("src/docs/internals/architecture.md");
 
 /** Asserts that `act` calls the methods that a section lists, in that order. */
-async function assertPath(title: string, master: boolean, act: (client: Client) => Promise<void>): Promise<void> {
+async function assertPath(title: string, master: boolean, act: (client: PaxosClient) => Promise<void>): Promise<void> {
   const listed = [...sectionOf(page(), title).matchAll(/\[`(\w+)\.(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/g)];
   assert(listed.length > 5, `${listed.length} methods`);
   const calls: string[] = [];

@@ -57,7 +57,6 @@ export async function proposeValue(
   if (key !== undefined) write.key = key;
   if (expect !== undefined) write.expect = expect;
   if (expectInstance !== undefined) write.expectInstance = expectInstance;
-  if (RESTORES in options) write.restores = true;
   const { idempotencyKey } = Object.assign(write, options[COMMAND_FIELDS]);
   const reason = idempotencyKey === undefined ? null : idempotencyKeyError(idempotencyKey);
   if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", code: "argument", node: null };
