@@ -155,7 +155,9 @@ function storms(restored: (state: Snapshot) => Snapshot): string[] {
       const entry = { ...entryOf(...updates), idleUpTo };
       steady.apply(entry, instance);
       for (const [index, { kind, isNew }] of restarted.apply(entry, instance).entries()) {
-        const [update, applied, expired] = [updates[index]!, kind === "applied", kind === "unknown"];
+        const update = updates[index]!;
+        const applied = kind === "applied";
+        const expired = kind === "unknown";
         seen.add(expired ? "unknown" : applied ? "chosen" : "not chosen");
         if (applied && isNew && outcomes.get(update) === true) seen.add("applied twice");
         if (!expired && outcomes.get(update) === !applied) seen.add("outcome changed");
