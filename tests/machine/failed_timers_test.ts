@@ -3,6 +3,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import { timerActivity } from "../../src/machine/timers/timer_report.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
 import { Store } from "../../src/store/store.ts";
+import { jsonBytes, MAX_DATAGRAM_BYTES } from "../../src/store/limits.ts";
 import { keysOfCalls } from "../../src/server/http/access/rights.ts";
 import { nodeFindings } from "../../src/server/http/findings.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -190,4 +191,14 @@ Deno.test("failed timers count towards the quota", () => {
   assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "not_chosen");
   pages(cluster, ".timers.cancel", { state: "failed" });
   assertEquals(cluster.write({ key: "report", value: "x".repeat(13_000) }).outcome, "chosen");
+});
+
+Deno.test("an entry full of failed timers fits in a datagram, with their records", () => {
+  const cluster = new MachineCluster(Mail);
+  plan(cluster, 600, 3000, "fail");
+  const from = cluster.node("A").instanceNumber + 1;
+  cluster.run(8000);
+  assertEquals(statusOf(cluster).timers?.failed, 600);
+  const largest = Math.max(...[...cluster.chain].map(([at, entry]) => at < from ? 0 : jsonBytes(entry)));
+  assert(largest < MAX_DATAGRAM_BYTES, `${largest} bytes`);
 });

@@ -1,7 +1,7 @@
 // The proposer runs a command, and the replicas apply its output.
 import { collection, machine, type MigrationStep } from "../../src/machine/machine.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
-import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/store/limits.ts";
+import { jsonBytes, MAX_DATAGRAM_BYTES, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/store/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
 import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -160,4 +160,13 @@ Deno.test("the proposer refuses writes that no quorum can save", async () => {
   cluster.restart(NAMES, { measureSpace });
   assertEquals(cluster.node("A").state.dataVersion!.version, 1);
   assertStringIncludes((await observe(cluster)).text, "the switch to version 2 waits for room");
+});
+
+Deno.test("an entry full of small commands fits in a datagram, also with the policies of a small quota", () => {
+  const cluster = new MachineCluster(Dice);
+  cluster.write({ value: null, steps: [], quota: 1_000_000 });
+  const calls = Array.from({ length: 1000 }, () => cluster.submit({ value: '["roll","die"]' }));
+  assert(cluster.runUntil(() => calls.every(({ outcome }) => outcome)));
+  const largest = Math.max(...[...cluster.chain.values()].map(jsonBytes));
+  assert(largest > MAX_DATAGRAM_BYTES / 2 && largest < MAX_DATAGRAM_BYTES, `${largest} bytes`);
 });

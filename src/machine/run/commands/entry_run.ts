@@ -16,6 +16,7 @@ import type { MachineNode } from "../runtime_node.ts";
 import { type Scheduler, SLICE_MS } from "../scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
 import { BatchOutput, fold, growthBy, type RanTimer, timelessKey } from "./combined_outputs.ts";
+import { commitBytes } from "./commits.ts";
 import { failed } from "./outputs.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Speculation } from "./speculation.ts";
@@ -152,7 +153,7 @@ export class EntryRun {
     if (output === null) return "end";
     const bytes = outputBytes(output);
     this.#done.push({ kind: "ran", call, output });
-    this.#bytes += updateBytes(call) + bytes;
+    this.#bytes += commitBytes(call, output);
     // A timer may be refused because it has crashed the process. The next timer could crash it too, before this refusal
     // is chosen, so the entry ends here.
     if (refusal !== null && call.kind !== "command") return "end";
@@ -183,7 +184,7 @@ export class EntryRun {
       this.#batch = undefined;
       return "end";
     }
-    this.#bytes += updateBytes(call) + outputBytes(this.#endBatch()!);
+    this.#bytes += commitBytes(call, this.#endBatch()!);
     this.#position = end;
     return next;
   }
@@ -239,7 +240,7 @@ export class EntryRun {
         // revision, so watches and archives get the value that it overwrites.
         this.#fold();
         this.#done.push({ kind: "ran", call: timer, output });
-        this.#bytes += updateBytes(timer) + outputBytes(output);
+        this.#bytes += commitBytes(timer, output);
         return next;
       }
       for (const [key] of output.writes) written.add(key);
