@@ -1,22 +1,24 @@
 import { fnv1a } from "../../common/hash.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
+import { isDeclared } from "../deploys/build_id.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 
 /**
  * Decides whether this node checks the items that commands write against its schemas. The proposer has done that in
  * `set`, so a replica need not parse them while all members have the same build, and no deploy is under way.
+ * That takes a declared `buildId`, because no hash covers the packages from which a schema may come.
  *
- * Builds cannot be compared exactly, and a heartbeat can be late. But each node checks all items when it starts, so a
- * misfit that this node has passed over is found by a peer. This node then checks all items again.
+ * A release may forget to change that ID, and a heartbeat can be late. But each node checks all items when it starts,
+ * so a misfit that this node has passed over is found by a peer. This node then checks all items again.
  */
 export class SchemaChecks {
   constructor(private readonly node: MachineNode) {}
 
-  /** Identifies the build as exactly as the host can; `undefined` if it cannot, or if the machine has no schemas. */
+  /** Identifies the build; `undefined` if nothing does so reliably, or if the machine has no schemas. */
   get hash(): number | undefined {
     const { buildId, checks } = this.node.state.program;
     const ownId = this.node.options.servedBuilds?.ownId;
-    return checks.length === 0 || ownId === undefined ? undefined : fnv1a(`${buildId} ${ownId}`);
+    return checks.length > 0 && isDeclared(buildId) && ownId !== undefined ? fnv1a(`${buildId} ${ownId}`) : undefined;
   }
 
   /** Call this after each heartbeat, and each review of the rollout. */

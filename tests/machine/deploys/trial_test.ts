@@ -215,7 +215,7 @@ Deno.test("a new value of an enumeration makes no old node unready, and does not
 });
 
 Deno.test("only the proposer checks a written item, unless a member has another build", () => {
-  const cluster = Shop.with(release("first"));
+  const cluster = Shop.with(release("first", { buildId: "1" }));
   const validationsOfPut = (): number => {
     cluster.run(3000);
     validations = 0;
@@ -224,7 +224,7 @@ Deno.test("only the proposer checks a written item, unless a member has another 
     return validations;
   };
   assertEquals(validationsOfPut(), 1);
-  const Next = release("next");
+  const Next = release("next", { buildId: "2" });
   cluster.deploy(Next, "C");
   assertEquals(validationsOfPut(), 1 + NAMES.length);
   cluster.deploy(Next, "AB");
@@ -232,7 +232,7 @@ Deno.test("only the proposer checks a written item, unless a member has another 
 });
 
 Deno.test("nodes with one build find the misfit of a restore, and see that a command has corrected it", async () => {
-  const cluster = Shop.with(release("first"));
+  const cluster = Shop.with(release("first", { buildId: "1" }));
   cluster.run(3000);
   cluster.load({ ...cluster.backUp(), "_machine/orders/#a0": "{}" });
   await assertSeen(cluster, "ABC ready, status fails: misfit_items");
@@ -240,11 +240,19 @@ Deno.test("nodes with one build find the misfit of a restore, and see that a com
   await assertSeen(cluster, ALL_WELL);
 });
 
-Deno.test("a node checks its items again if a peer with the same build finds more misfits", async () => {
-  const First = release("first");
-  const cluster = Shop.with(First);
+Deno.test("without a buildId, old nodes report the items of a release that has changed only a package", async () => {
+  const cluster = Shop.with(release("first"));
   cluster.hasOneId = true;
   cluster.deploy(release("next", { checks: { ...FIRST, state: oneOf("open", "paid") } }), "A");
+  assertEquals(cluster.put(0, { state: "paid" }), "next");
+  await assertSeen(cluster, `${ALL_WELL}other_schema`);
+});
+
+Deno.test("a node checks its items again if a peer with the same buildId finds more misfits", async () => {
+  const First = release("first", { buildId: "1" });
+  const cluster = Shop.with(First);
+  cluster.hasOneId = true;
+  cluster.deploy(release("next", { buildId: "1", checks: { ...FIRST, state: oneOf("open", "paid") } }), "A");
   assertEquals(cluster.put(0, { state: "paid" }), "next");
   await assertSeen(cluster, ALL_WELL);
   cluster.deploy(First, "A");
