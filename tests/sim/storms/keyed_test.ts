@@ -6,7 +6,8 @@ import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { KEYED, KEYED_SUBJECTS, ResultChecker } from "./keyed_subjects.ts";
 
-const MAX_SEEDS = 60;
+/** With a master, only about one storm in 75 repeats a long result. */
+const MAX_SEEDS = 400;
 
 function shortStorm(seed: number, subject: Subject, observe?: Storm["observe"]): Storm {
   return new Storm({ seed, forks: [] }, { ...subject, nodes: 3, stormMs: MASTER_STORM_MS }, observe);

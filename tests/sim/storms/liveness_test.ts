@@ -113,7 +113,8 @@ Deno.test("a node is not expected to join if it reaches only a member that is in
 });
 
 longTest("processing a storm's queued writes does not count as a livelock", () => {
-  const steps = Array.from({ length: 900 }, (_, index): Step[] => {
+  // They must fit in one entry, or the queue is sorted by deadline, and the check's own writes overtake them.
+  const steps = Array.from({ length: 600 }, (_, index): Step[] => {
     const requestId = `+${index}`;
     const update = { key: "x/1", value: requestId, session: [1, requestId, 1] } as const;
     return [
