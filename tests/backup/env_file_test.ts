@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { randomEnvFile, readEnv } from "../support/env_files.ts";
 
-Deno.test("a .env file that the tools read alike is accepted, with a warning if the result may surprise", () => {
+Deno.test("a .env file on which common parsers agree is accepted, with a warning for surprising values", () => {
   const files: [text: string, value: string, warning?: string][] = [
     ['A="secret"# note', "secret"],
     ["A='secret'#", "secret"],
@@ -33,7 +33,7 @@ Deno.test("a .env file that the tools read alike is accepted, with a warning if 
   }
 });
 
-Deno.test("an ambiguous value is refused with the advice --literal, which keeps it as it is written", () => {
+Deno.test("an ambiguous .env value is refused with a hint to use --literal, which keeps it unchanged", () => {
   const unquoted = ["$B", "${B:-x}", "$$", "a#b", "`a`"].map((value) => [value, `${value} # note`]);
   const quoted = [
     "$B\\n",
@@ -61,13 +61,13 @@ Deno.test("a backslash before the closing quote does not swallow the next line",
   }
 });
 
-Deno.test("a .env file is refused if it is a word list, or replaces a malformed or already used value", () => {
+Deno.test("a .env file is refused if it has no assignment, or reassigns a malformed or expanded variable", () => {
   for (const text of ["one\ntwo", "A=$X\nB=${A}\nA=1", "A=$X\nA=${A}", 'A="x\nB="y"\nA=1']) {
     assertEquals(readEnv(text).values, null, text);
   }
 });
 
-Deno.test("--literal accepts a random file exactly if all its errors advise that", () => {
+Deno.test("--literal accepts a random .env file if and only if all its errors suggest --literal", () => {
   const random = new Random(76);
   for (let round = 0; round < 1000; round++) {
     const text = randomEnvFile(random);

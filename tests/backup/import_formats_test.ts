@@ -94,7 +94,7 @@ Deno.test("an etcd export keeps bytes and empty values, and leaves out leased ke
   });
 });
 
-Deno.test("nested JSON keeps the spelling of numbers, and warns of lists and of what has no value", () => {
+Deno.test("importing nested JSON keeps numbers as written, and warns about arrays and empty fields", () => {
   const { values, warnings } = read(NESTED);
   assertEquals(values, {
     ...{ "db/name": "shop", "db/port": "5432", "db/tls": "true" },
@@ -116,7 +116,7 @@ Deno.test("nested JSON keeps the spelling of numbers, and warns of lists and of 
   });
 });
 
-Deno.test("JSON that may be an export needs --format, wherever the names are", () => {
+Deno.test("importing JSON that resembles an export requires --format, even if the telling fields come late", () => {
   assertEquals(read('{"cluster": "c", "instance": 9, "value": null, "values": {"a": "b"}}').values, { a: "b" });
   assertEquals(read('{"header": {"title": "t"}, "values": {"a": 1}, "b": 2}').items.length, 3);
   const large = JSON.stringify({ a: "A".repeat(70_000) });

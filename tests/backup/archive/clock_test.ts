@@ -50,7 +50,7 @@ class Run extends SampleArchive {
 }
 
 for (const [direction, errorMs] of [["ahead", 40 * DAY_MS], ["behind", -40 * DAY_MS]] as const) {
-  systemTest(`an archive selects no later point and prunes nothing early if a clock is briefly ${direction}`, () => {
+  systemTest(`an archive neither restores newer data nor prunes early if a clock is briefly ${direction}`, () => {
     using run = new Run();
     run.pass(10);
     run.pass(5, errorMs);

@@ -38,7 +38,7 @@ systemTest("an archive is private, and has one writer, also through a link", () 
   assertEquals(archive.read(), itemsOf({ k: "goes on" }));
 });
 
-systemTest("a reader neither stops the writer nor sees half of its work", () => {
+systemTest("an open SQLite reader does not block the archive's writer, and keeps seeing its own snapshot", () => {
   using archive = new SampleArchive();
   archive.list({ k: "1" });
   const reader = new DatabaseSync(archive.path);
@@ -53,7 +53,7 @@ systemTest("a reader neither stops the writer nor sees half of its work", () => 
   reader.close();
 });
 
-systemTest("a copy of the main file has the last commit, and the writer stops if the file is moved", () => {
+systemTest("a copy of the archive's main file has the last commit, and the writer stops if the file is moved", () => {
   using archive = new SampleArchive();
   archive.list({ k: "1" });
   archive.write({ k: "2" });

@@ -8,7 +8,7 @@ const TEXTS = ["", "a", "a\0", "a\0b", "\ud800", "\udc00", "\ufffd", '"a"', "7",
 const KEYS = [...TEXTS, ...["#a7", "7", "a!", '["a"]', "#", "#zx", "%00", "\ud800"].map((id) => `_machine/c/${id}`)];
 const secondsIn = (seconds: number) => `@${START / 1000 + seconds}`;
 
-systemTest("each kept point has the values of its time, through gaps, other clusters, restarts and pruning", () => {
+systemTest("each restore point has the values of its time, despite gaps, new clusters, restarts and pruning", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const random = new Random(seed);
     using archive = new SampleArchive();
@@ -62,7 +62,7 @@ systemTest("pruning leaves no trace of a deleted key in the file, and keeps an o
   assertEquals(/ann@|born/.test(new TextDecoder().decode(Deno.readFileSync(archive.path))), false);
 });
 
-systemTest("a time in a gap or a delay selects the point before it, with a warning", () => {
+systemTest("a time at which the archive lagged or has a gap selects the previous restore point, with a warning", () => {
   using archive = new SampleArchive();
   assertThrows(() => archive.read(), ConfigurationError, "no point yet");
   archive.list({ k: "listed" });
@@ -87,7 +87,7 @@ systemTest("a time in a gap or a delay selects the point before it, with a warni
   for (const [at, error] of Object.entries(refused)) assertThrows(() => archive.read(at), ConfigurationError, error);
 });
 
-systemTest("an archive with several clusters needs a point, and a period for a revision that both have used", () => {
+systemTest("an archive of several clusters requires --at, with a period number if the revision is ambiguous", () => {
   using archive = new SampleArchive();
   archive.list({ k: "old" });
   archive.revision = 0;
@@ -97,7 +97,7 @@ systemTest("an archive with several clusters needs a point, and a period for a r
   assertEquals([archive.read("10/1"), archive.read("latest")], [itemsOf({ k: "old" }), []]);
 });
 
-systemTest("a point within the restore of a machine is replaced by the one before the restore", () => {
+systemTest("a time during a state machine's restore selects the last restore point before it", () => {
   using archive = new SampleArchive();
   const header = '{"name":"shop","version":1}';
   const before = { "_machine/": header, "_machine/c/a": "2" };

@@ -88,7 +88,7 @@ Deno.test("parseTime returns a whole number or throws a UsageError for mutated t
   }
 });
 
-systemTest("a time without a zone is the host's, and a printed time reads back anywhere", () => {
+systemTest("a time without a zone is parsed as local time, and a formatted time parses in any zone", () => {
   const module = import.meta.resolve("../../../src/backup/archive/times.ts");
   const code = `import { formatTime, parseTime } from "${module}";
     console.log(formatTime(parseTime("2027-02-01 04:40", 0)));`;
