@@ -13,7 +13,7 @@ function callersWith(operations: Partial<Operations>): Callers {
   return new Callers({ operations: () => Promise.resolve(operations as Operations), increment });
 }
 
-Deno.test("the embedded benchmark counts one call for each caller in the shortest round", async () => {
+Deno.test("the embedded benchmark counts one call per caller in a round of 0 ms", async () => {
   const callers = callersWith({ balance: () => Promise.resolve(5) });
   await callers.begin(rowWith("beside writes"), KNOWLEDGE);
   assertEquals([(await callers.round(0)).calls, await callers.end()], [64, KNOWLEDGE]);
