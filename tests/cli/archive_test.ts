@@ -56,7 +56,7 @@ systemTest("restore, load, verify and kv history read what a follower has stored
     assertThrows(() => load(new Notes(), path, { at: undefined as never }), TypeError, "at is undefined");
   });
 
-  await t.step("restore brings back the backup of that revision", async () => {
+  await t.step("restore --at reproduces the backup that was taken at that revision", async () => {
     await kv.delete("lasting");
     const printed = await run(0, ["restore", path, "--at", `${at}`, "--overwrite", "--delete"]);
     assertStringIncludes(printed, `using revision ${at} of `);
@@ -64,7 +64,7 @@ systemTest("restore, load, verify and kv history read what a follower has stored
     assertEquals({ values, binary, flags }, { values: good.values, binary: good.binary, flags: { lasting: "7" } });
   });
 
-  await t.step("verify shows one period", async () => {
+  await t.step("verify reports an intact archive with one period of revisions", async () => {
     assertMatch(
       await run(0, ["verify", path]),
       /is an intact archive.*\nholds: .*\nperiod 1: .*\n {2}revisions .*\nage: /,

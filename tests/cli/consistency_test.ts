@@ -106,7 +106,7 @@ Deno.test("each alias of a subcommand selects exactly one subcommand of its grou
   }
 });
 
-sampledTest("no sequence of words makes kv del drop a key, or take a prefix that was not asked for", (scale) => {
+sampledTest("kv del never ignores a key argument or assumes --prefix, for any combination of arguments", (scale) => {
   const words = [
     "a",
     "",

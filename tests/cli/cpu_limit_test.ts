@@ -2,7 +2,7 @@ import { withinCpuTime } from "../../src/cli/exercise/verdict.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 
-systemTest("a goal that times out is repeated unless it has used up its CPU time", () => {
+systemTest("withinCpuTime retries a run that times out, unless the run has used up its CPU time", () => {
   for (const [cpuPerAttemptMs, expected] of [[1, "done"], [21, null]] as const) {
     let attempts = 0;
     let readings = 0;

@@ -57,7 +57,7 @@ systemTest("on one host, two of three nodes choose a value, and the third comple
   assertStringIncludes(await site.run(0, "propose", "C", "y", "--expect", "x", ...PATIENT), "chosen 2 y");
 });
 
-systemTest("on one host, a majority without its files waits, unless the whole directory was deleted", async () => {
+systemTest("on one host, a majority that lost its state files waits, unless the directory was deleted", async () => {
   await using site = project({});
   await site.start("ABC");
   await site.run(0, "propose", "C", "sold", ...PATIENT);

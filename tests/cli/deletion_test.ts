@@ -64,7 +64,7 @@ function foreignFiles(...keys: string[]): string[] {
   ].map((json) => JSON.stringify(json));
 }
 
-systemTest("--delete spares the originals of an edited export, and accepts consistent edits", async () => {
+systemTest("--delete needs --force if an export's keys were renamed but its prefix field was not", async () => {
   await using store = await start();
   const { output, changes, refuses, needsForce } = store;
   const saved = await output("kv export prod/");
@@ -93,7 +93,7 @@ systemTest("--delete spares the originals of an edited export, and accepts consi
   await changes("restore - --delete", edited(saved, { prefix: undefined }), others);
 });
 
-systemTest("--delete rolls back copies and moves with an unedited file", async () => {
+systemTest("restore --delete undoes copied and moved keys without --force if the file is unedited", async () => {
   await using store = await start();
   const { kv, output, changes } = store;
   const backup = await output("backup -");
@@ -187,7 +187,7 @@ systemTest("a prefix without a slash needs --force to replace a value outside it
   await store.refuses("restore - --delete --overwrite", file, "would delete or replace app2/c");
 });
 
-systemTest("another cluster's backup needs --force to empty a prefix, and for nothing else", async () => {
+systemTest("restoring another cluster's backup needs --force only if it would empty a prefix", async () => {
   await using store = await start();
   const backup = withKeys(await store.output("backup -"), "app/a", "prod/a");
   const line = "restore - --overwrite --delete --prefix";
@@ -218,7 +218,7 @@ systemTest("a backup from before a recovery empties a prefix without --force", a
   assertEquals([code, Object(await kv.list("new/")).entries], [0, []]);
 });
 
-systemTest("a copy to another prefix leaves out a job's record, which could make a job skip its run", async () => {
+systemTest("importing under another prefix omits an elect job's record, which could make it skip a run", async () => {
   await using store = await start();
   const values = { "prod/a": "1", "prod/job": "over 10 h 2026-01-31T03:00:00Z 5f3a91c2" };
   const line = "kv import - --prefix test/";

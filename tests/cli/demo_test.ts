@@ -80,7 +80,7 @@ longTest("the demo prompt sets values, shows their rounds, and kills, wipes and 
   }
 });
 
-Deno.test("the demo stores text that looks like a command only after set", () => {
+Deno.test("the demo prompt stores text that resembles a command only if it is preceded by set", () => {
   const parse = (line: string) => parseInput(line, ["A", "B", "C"]);
   const doubtful = ["exti", "quit now", "carsh B", "kil b", "pause B", "kill D", "get milk", "explain", "explian 2"];
   for (const line of [...doubtful, "paxos status", "propose A x", "stats", "q"]) {
@@ -93,7 +93,7 @@ Deno.test("the demo stores text that looks like a command only after set", () =>
   assertEquals(["exit", "QUIT"].map(parse), [{ command: "quit" }, { command: "quit" }]);
 });
 
-Deno.test("the demo shows the round of the node that did not redirect, and counts retransmissions", () => {
+Deno.test("the demo shows the Paxos round at the node that a client was redirected to, and counts repeats", () => {
   const lines = [
     ...['A <- client request to set "x"', "A -> client redirected to B", 'B <- client request to set "x"'],
     ...["B -> A prepare 1.B @2", "A <- B prepare 1.B @2", "B -> A poll", "B -> A prepare 1.B @2"],

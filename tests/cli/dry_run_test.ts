@@ -53,7 +53,7 @@ Deno.test("the dry run passes a machine that uses clocks and random sources, and
   assert(Date.now() > 1.75e12 && Math.random() !== Math.random(), "Date.now or Math.random is still stubbed");
 });
 
-Deno.test("the dry run marks a failure as guessed if the machine has no sample", () => {
+Deno.test("the dry run marks a failure as based on guessed commands if the machine defines no sample", () => {
   const Machine = machine({
     name: "numbers",
     collections: { values: collection<"last", number>() },

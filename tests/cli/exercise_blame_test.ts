@@ -63,7 +63,7 @@ systemTest("exercise names the faulty one of several answers, and its line if it
   }
 });
 
-systemTest("an error names the answer that throws it alone, although others miss a goal", async () => {
+systemTest("exercise blames the answer that throws when graded alone, even if other answers miss a goal", async () => {
   for (const flawed of ["acceptor", "resolution"] as const) {
     assertMatch(
       await messageFor({ lease: [NO_BROADCAST] }, missIf(flawed)),

@@ -135,7 +135,7 @@ systemTest("exercise says what is missing from a file that lacks the exports of 
   }
 });
 
-systemTest("exercise shows what an answer prints only in the story, as text", async () => {
+systemTest("exercise shows an answer's console output, escaped, in the trace of the failed run", async () => {
   using folder = new Folder();
   const printing = 'console.log("why", "\\x1b[2J"); return;';
   const { text } = await folder.grade("resolution", "super.decisionWanted();", printing, "--goal", "messages");

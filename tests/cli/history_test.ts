@@ -49,7 +49,7 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
     await assertRefused("history none", /no key none/);
   });
 
-  await t.step("only a revision that wrote the key has a value", async () => {
+  await t.step("kv get --revision and kv rollback refuse a revision that did not set the key", async () => {
     assertEquals((await run(`get k --revision ${second}`)).printed, [text]);
     await assertRefused(`get k --revision ${third}`, /deleted the key/);
     for (const other of [1, first + 1, 2 ** 50]) await assertRefused(`rollback k ${other}`, /did not write this key/);
@@ -74,7 +74,7 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
     assertEquals((await get("k")).text, "newer");
   });
 
-  await t.step("a rollback keeps the present lease, and revives no key that was to expire", async () => {
+  await t.step("kv rollback keeps the key's current lease, and refuses to recreate a key that had a TTL", async () => {
     const old = await put("web", "1", { ttlMs: 60_000 });
     await put("web", "2", { ttlMs: 60_000 });
     const { lease } = await get("web");
@@ -84,7 +84,7 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
     await assertRefused(`rollback web ${old}`, /would now never expire/);
   });
 
-  await t.step("a rollback neither replaces nor revives a holder", async () => {
+  await t.step("kv rollback neither overwrites a held lock nor restores a former lock holder", async () => {
     const data = await put("lock", "data");
     const holder = await put("lock", "me", { flags: ELECTION_FLAGS });
     await assertRefused(`rollback lock ${data}`, /belongs to a lock/);

@@ -5,7 +5,7 @@ import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-systemTest("jobs describes records with and without flags, and leaves out data", async () => {
+systemTest("jobs lists job records with and without election flags, and omits ordinary values", async () => {
   await using servers = await startStore();
   const { kv } = await servers.client();
   const jobs = async (...args: string[]) => {

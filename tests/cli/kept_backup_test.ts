@@ -6,7 +6,7 @@ import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const backupOf = (header: object) => JSON.stringify({ cluster: "c", ...header, value: null, values: { a: "1" } });
 
-systemTest("backup and export keep each file of another cluster once, beside the target of a link", async () => {
+systemTest("backup and export save a .kept copy before they replace another cluster's backup", async () => {
   await using servers = await startStore();
   const directory = `${servers.directory}/backups`;
   const link = `${servers.directory}/link`;

@@ -142,12 +142,12 @@ longTest("the kv commands work while the first node is down", async (t) => {
     assertEquals([(await watching).code, Deno.readTextFileSync(log)], [7, "0\n7\n"]);
   });
 
-  await t.step("a refusal keeps its direction marks in a pipe", async () => {
+  await t.step("a failed condition's message keeps the value's bidirectional marks in a pipe", async () => {
     await run("kv put marked a\u200f");
     assertMatch((await run("propose --key marked --expect x y")).printed[0]!, /^not chosen: .*a\u200f/);
   });
 
-  await t.step("with --no-process-group, the command of either watch leads no group", async () => {
+  await t.step("with --no-process-group, watch and kv watch create no process group for their command", async () => {
     const command = ["--no-process-group", "--", "sh", "-c", "kill -s 0 -- -$$ 2> /dev/null && exit 6; exit 7"];
     for (const watch of [["kv", "watch", "w"], ["watch"]]) {
       assertEquals((await paxos([...watch, ...command], terminalFor(servers))).code, 7);
@@ -167,7 +167,7 @@ longTest("the kv commands work while the first node is down", async (t) => {
     assertEquals([await environmentOf("e/1"), await environmentOf("e/", "--prefix")], [expected, expected]);
   });
 
-  await t.step("--keep-alive exits with 1 when its key is deleted, and deletes the key on SIGTERM", async () => {
+  await t.step("kv put --keep-alive exits with code 1 if its key is deleted, and deletes it on SIGTERM", async () => {
     const terminal = terminalFor(servers);
     terminal.print = () => Boolean(run("kv del r"));
     assertEquals((await paxos("kv put r v --ttl 1s --keep-alive".split(" "), terminal)).code, 1);

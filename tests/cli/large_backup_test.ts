@@ -12,7 +12,7 @@ import { startStore } from "../support/store.ts";
 import { backupOf, bulk, keysIn, namesIn, run, succeed } from "./backup_commands.ts";
 
 longTest(
-  "a copy starts again after a gap, and keeps a key whose releasing lease ends after the last page",
+  "copyStore restarts after a history gap, and keeps a key that its lease releases during the copy",
   async () => {
     await using servers = await startStore();
     await succeed(servers, "restore -", bulk(60));

@@ -39,7 +39,7 @@ systemTest("the lease commands grant, list, renew and revoke leases with their k
   const json = async (line: string) => JSON.parse((await run(`${line} --json`)).printed.join(""));
   const { kv } = await servers.client();
 
-  await t.step("a lease lists its time and keys, and takes them along when revoked", async () => {
+  await t.step("lease list shows a lease's remaining time and keys, and lease revoke deletes those keys", async () => {
     assertEquals([(await run("lease list")).code, await json("lease list")], [1, { leases: [], more: false }]);
     const [id] = (await run("lease grant 1h --name web")).printed;
     for (const key of "dcba") assertEquals((await json(`kv put ${key} 1 --lease ${id}`)).lease, id);
@@ -100,7 +100,7 @@ systemTest("the lease commands grant, list, renew and revoke leases with their k
     }
   });
 
-  await t.step("del counts the keys of a prefix, and concurrent deletions each count their own", async () => {
+  await t.step("kv del --prefix reports the number of deleted keys, also for concurrent deletions", async () => {
     await kv.txn(["p/1", "p/2", "q/1", "q/2", "q/3", "r/1"].map((key) => ({ op: "set", key, value: "" })));
     const { printed, noted } = await run("kv del p/ --prefix");
     assertMatch(`${printed}; ${noted.at(-1)}`, /^chosen revision \d+; deleted 2 keys$/);
@@ -149,7 +149,7 @@ Deno.test("keepAlive does not diagnose an outage while a quorum answers", async 
   assertEquals([await runtime.run(renewing), runtime.nowMs], [true, 3000]);
 });
 
-Deno.test("a lease is described without control characters, and without a time that is not known", () => {
+Deno.test("a lease's description escapes control characters, and omits an unknown remaining time", () => {
   const lease = { id: "l", createRevision: 1, revision: 1, ttlMs: 90_500 };
   assertEquals(leaseLine(lease, true), "l  TTL 1m30.5s  no keys");
   assertEquals(leaseLine({ ...lease, remainingMs: 60_999 }, true), "l  about 1m of 1m30.5s left  no keys");

@@ -49,7 +49,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assert(instanceOf((await values())["_machine/ids/c"]) > 5000);
   });
 
-  await t.step("added, changed or removed items need both flags, and a refusal never closes the machine", async () => {
+  await t.step("restore needs --overwrite --delete if items differ, and writes nothing without them", async () => {
     for (const change of [["add", "c"], ["add", "a"], ["remove", "a"]]) {
       assertEquals(await call(...change), "chosen");
       const before = await revision();
@@ -62,7 +62,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     }
   });
 
-  await t.step("a part, another machine, another version and a dry run write nothing", async () => {
+  await t.step("restore writes nothing for a partial prefix, another machine or version, or a dry run", async () => {
     const before = await revision();
     const named = (runs: object) => fileOf({ "_machine/": JSON.stringify({ ...RUNS, ...runs }), other: "1" });
     assertStringIncludes(await restore(1, BACKUP, ...REPLACE, "--prefix", "_machine/ids/"), "only as a whole");
@@ -72,7 +72,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(await revision(), before);
   });
 
-  await t.step("--delete empties the machine for its own backup, but not for a plain cluster's", async () => {
+  await t.step("--delete empties the machine only if the backup is from a cluster with that machine", async () => {
     assertStringIncludes(await restore(0, fileOf({ plain: "2" }), ...REPLACE), "keeps the state machine's keys");
     assertEquals(await values(), { ...SAVED, plain: "2" });
     await restore(0, empty, ...REPLACE);
@@ -80,7 +80,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(await values(), { "_machine/": HEADER.value, "_machine/.layout": layout });
   });
 
-  await t.step("kept answers do not block a restore, which replaces them with its own", async () => {
+  await t.step("stored idempotent results do not block a restore, which replaces them with the backup's", async () => {
     const answer = (key: string) => ({ [`_machine/.idempotency/a//${key}`]: "{}" });
     await restore(0, fileOf({ "_machine/": HEADER.value, ...answer("stale") }));
     await restore(0, fileOf({ ...SAVED, ...answer("saved") }));
@@ -88,7 +88,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     await restore(0, empty, ...REPLACE);
   });
 
-  await t.step("an interrupted restore stays closed until it is repeated, and cannot write afterwards", async () => {
+  await t.step("an interrupted restore blocks commands until it is repeated, and can no longer write", async () => {
     const first = restorer();
     first.check(running, HEADER);
     await first.close();
@@ -107,7 +107,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(await values(), SAVED);
   });
 
-  await t.step("the plan sees the last command, and a refusal opens a machine that was only compared", async () => {
+  await t.step("a restore's plan includes the last command, and a refused restore reopens the machine", async () => {
     const killed = restorer();
     const close = killed.close.bind(killed);
     killed.close = () => call("add", "a").then(() => close());
@@ -119,7 +119,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(await call("add", "c"), "chosen");
   });
 
-  await t.step("a command just before the machine closes still prevents a merge", async () => {
+  await t.step("restore refuses to merge if a command runs just before it closes the machine", async () => {
     const items = Object.entries(await values()).map(([key, value]) => ({ key, value }));
     const txn = client.kv.txn.bind(client.kv);
     client.kv.txn = (...given) => call("add", "a").then(() => (client.kv.txn = txn)(...given));
@@ -128,7 +128,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     await assertRejects(() => late.close({ count: items.length, items: () => items }), Error, "cannot be merged");
   });
 
-  await t.step("a signal during the comparison opens the machine", async () => {
+  await t.step("SIGINT while restore compares the items reopens the machine unchanged", async () => {
     const before = await values();
     const { addSignalListener } = Deno;
     using _ = { [Symbol.dispose]: () => void Object.assign(Deno, { addSignalListener }) };
@@ -143,7 +143,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(await values(), before);
   });
 
-  await t.step("get says how to ask a query", async () => {
+  await t.step("get with a query's bare name as its key shows the syntax of a query", async () => {
     assertStringIncludes(await run(1, ["get", "--key", "totals"]), `--key '["totals"]'`);
   });
 
@@ -154,7 +154,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(Object.keys(await values()).length, 2505);
   });
 
-  await t.step("a store above its quota can be closed and opened", async () => {
+  await t.step("a restore can close and reopen the machine in a store that is above its quota", async () => {
     await client.setQuota(1000);
     await restore(1, BACKUP);
     assertEquals(await call("remove", "c"), "chosen");
@@ -211,7 +211,7 @@ systemTest("_machine/ is an ordinary prefix in a plain cluster, even with a vali
   await cluster.run(0, ["kv", "del", "--all"]);
 });
 
-systemTest("a new machine's recurring command blocks no restore, and the commands page through timers", async () => {
+systemTest("a new machine's recurring timer does not block a restore, and the CLI pages through timers", async () => {
   const recurring = { tick: { everyMs: 1e12 } };
   await using cluster = await start(machine({ name: "log", collections, commands: { tick() {} }, recurring }));
   const { servers, restore, run } = cluster;

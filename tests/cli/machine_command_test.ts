@@ -8,7 +8,7 @@ import { until } from "../support/until.ts";
 import { start } from "./backup_cluster.ts";
 import { paxos } from "./fake_terminal.ts";
 
-Deno.test("the words of a call become JSON, unless they could be read in two ways", () => {
+Deno.test("command-line arguments of a call are converted to JSON, and ambiguous ones are refused", () => {
   const accepted: [string[], unknown][] = [
     [["ann@example.com"], "ann@example.com"],
     [["19"], 19],
@@ -66,7 +66,7 @@ systemTest("paxos machine shows a state machine, calls it, and retries its faile
   await run(0, "do", "later", "0");
   await until("the timer has failed", async () => (await json("show")).timers.failed === 1);
 
-  await t.step("the overview and the status lead to the failures", async () => {
+  await t.step("machine and status count failed actions, and status suggests a command that lists them", async () => {
     const overview = await run(0);
     for (
       const line of [/seats +13\n/, /hook +2 +0 +0 +0/, /mail +0 +0 +0 +15/, /hook is being retried after 1 failed/]
@@ -80,7 +80,7 @@ systemTest("paxos machine shows a state machine, calls it, and retries its faile
     assertStringIncludes(listed, "machine retry mail");
   });
 
-  await t.step("the lists keep actions and timers apart, and an ID shows the argument", async () => {
+  await t.step("machine actions and machine timers are listed separately, and an ID shows the argument", async () => {
     const { actions, more } = await json("actions", "--limit", "16");
     assertEquals([actions.length, more, actions[0].argument, actions.at(-1).state], [16, true, HOSTILE, "pending"]);
     assertStringIncludes(await run(0, "actions", actions[0].id), '\nargument: "<img');
@@ -88,7 +88,7 @@ systemTest("paxos machine shows a state machine, calls it, and retries its faile
     assertStringIncludes(await run(1, "actions", "mial"), "actions are: hook, mail");
   });
 
-  await t.step("retry also ends pauses, and cancel takes only failed ones unless it is told otherwise", async () => {
+  await t.step("machine retry also ends backoffs, and machine cancel takes only failed work by default", async () => {
     for (const words of [["cancel"], ["cancel", ""], ["retry", "mail", "--all"], ["cancel", "--all", "--state", "x"]]) {
       await run(2, ...words);
     }

@@ -38,28 +38,28 @@ systemTest("a machine with versions is restored and repaired in place", async (t
   const timer = "_machine/.timers/000000000000001-1-1";
   await migrated();
 
-  await t.step("a failed timer of today's version is not merged with older items", async () => {
+  await t.step("restore refuses to merge an old backup with a failed timer of the current version", async () => {
     const { "_machine/.layout": layout } = await cluster.values();
     await restore(0, backupOf(3, { "_machine/.layout": layout, "_machine/.timers_failed/1": '{"call":["remove",1]}' }));
     assertStringIncludes(await restore(1, backupOf(1, ORDERS)), "cannot be merged");
     await run(0, ["propose", '[".timers.cancel",{"state":"failed"}]']);
   });
 
-  await t.step("a fresh machine takes an old backup, and converts it before an overdue timer runs", async () => {
+  await t.step("an old backup restored into an empty machine is migrated before an overdue timer runs", async () => {
     const printed = await restore(0, backupOf(1, { ...ORDERS, [timer]: '["put",[3,"ann",50]]' }));
     assertStringIncludes(printed, "deleted _machine/.layout");
     await migrated();
     assertEquals([await ask("cents"), await ask("of", "ann"), await ask("dearest")], [350, [1, 3], 2]);
   });
 
-  await t.step("a backup that was taken halfway continues at its cursor", async () => {
+  await t.step("restoring a backup taken during a migration resumes the migration at its cursor", async () => {
     const layout = layoutOf({ ...STEP, after: encodeKey(1), last: encodeKey(2) });
     await restore(0, backupOf(2, { ...ORDERS, [keyOf(1)]: '{"email":"ann","cents":700}', ...layout }), ...REPLACE);
     await migrated();
     assertEquals([await ask("cents"), await ask("of", "ann"), await ask("dearest")], [900, [1], 1]);
   });
 
-  await t.step("a backup that the file cannot use is refused before any change", async () => {
+  await t.step("a backup that the deployed build cannot migrate is refused before any change", async () => {
     const before = await revision();
     const refusals = {
       "deploy that version first": backupOf(4, {}),
@@ -77,7 +77,7 @@ systemTest("a machine with versions is restored and repaired in place", async (t
     assertEquals(await revision(), before);
   });
 
-  await t.step("neither a switch nor a killed restore changes the version of the items", async () => {
+  await t.step("the data keeps its version after an interrupted restore and a refused one", async () => {
     const killed = restorer();
     killed.check({ ...await running(), version: 2 }, { key: "_machine/", value: headerOf(1) });
     await killed.close();
@@ -96,7 +96,7 @@ systemTest("a machine with versions is restored and repaired in place", async (t
     assertEquals([await ask("cents"), await ask("of", "ann"), await ask("of", "bob")], [800, [2], []]);
   });
 
-  await t.step("a restore lets a rollback go on that has stopped at a majority", async () => {
+  await t.step("restoring an old backup unblocks a rollback that stopped because the data was newer", async () => {
     const deploy = async (Machine: typeof Euros | typeof ByPrice) => {
       for (const name of "BC") {
         await servers.stop(name);
@@ -144,7 +144,7 @@ systemTest("a restore ignores the stored indexes of a backup, and the nodes comp
   } as const;
   await ask("cents");
   for (const [email, [version, layout]] of Object.entries(layouts)) {
-    await t.step(`a backup ${email}`, async () => {
+    await t.step(`the indexes are correct after restoring a backup ${email}`, async () => {
       const order = (euros: number) => JSON.stringify(version === 1 ? { email, euros } : { email, cents: 100 * euros });
       const values = { [keyOf(1)]: order(2), [keyOf(2)]: order(1), "_machine/.layout": JSON.stringify(layout) };
       const printed = await restore(0, backupOf(version, { ...rows, ...values }), ...REPLACE);

@@ -135,7 +135,7 @@ function straying(code: string): string {
     setTimeout(() => console.log("alive"), 500); } }`;
 }
 
-systemTest("serve logs a state machine's uncaught errors as trouble, and goes on", async () => {
+systemTest("serve logs a state machine's uncaught errors as diagnostics, and keeps running", async () => {
   const strays: readonly (readonly [code: string, expected: RegExp])[] = [
     ['Promise.reject(new Error("rejected"))', /m\.ts:2: rejected/],
     ["Promise.reject(42)", /m\.ts: 42 was thrown/],

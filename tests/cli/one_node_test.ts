@@ -49,7 +49,7 @@ systemTest("restore, kv, status, doctor and backup work with one node", async ()
   assertEquals(collectionsOf(load(new Board(), node.file)).cards.scan(), [[1, 5]]);
 });
 
-systemTest("a repair that finds no item names the likely key", async () => {
+systemTest("--repair of a missing item suggests the encoded key that was probably meant", async () => {
   await using node = await start();
   const put = (code: number, id: string, ...flags: string[]) =>
     node.run(code, "kv", "put", "--repair", `_machine/cards/${id}`, "1", ...flags);

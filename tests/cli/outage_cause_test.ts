@@ -43,7 +43,7 @@ async function causeIn({ foreign = "", objects = false, edit = {}, confirming = 
 }
 
 systemTest(
-  "an outage is final if a majority has another cluster name, or a node has the newly configured one",
+  "a client stops waiting if a majority has another cluster name, or the configured name changed",
   async () => {
     assertEquals(await causeIn({ foreign: "BC" }), 'exit: node B belongs to cluster "y"');
     const edit = { cluster: "y" };
@@ -55,7 +55,7 @@ systemTest(
   },
 );
 
-systemTest("a wrong secret is final only if the configuration names another file that works", async () => {
+systemTest("a wrong secret ends the wait only if the configuration now names a secret that works", async () => {
   const edit = { secretFile: "new" };
   assertEquals(await causeIn({ objects: true }), `wait: ${OBJECTION.text}`);
   assertEquals(await causeIn({ edit }), "none");

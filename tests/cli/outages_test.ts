@@ -112,7 +112,7 @@ systemTest(
 );
 
 longTest(
-  "a watch outlasts a mistyped cluster name in an outage, and notes it once",
+  "a watch survives a mistyped cluster name in its configuration during an outage",
   onSite(async (site, _start, terminate) => {
     using cleanUp = new DisposableStack();
     const config = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);
@@ -132,7 +132,7 @@ longTest(
 );
 
 systemTest(
-  "an outage is final if a node answers under the newly configured name",
+  "a client stops waiting if a node answers under the newly configured cluster name",
   onSite(async (site) => {
     using cleanUp = new DisposableStack();
     const config = cleanUp.adopt(Deno.makeTempFileSync(), Deno.removeSync);

@@ -50,7 +50,7 @@ longTest("get --raw and propose - round-trip a value byte for byte", async () =>
   assertMatch(output, /^chosen \d+ a\\nb\nchosen \d+ a\\nb\nsame\n$/);
 });
 
-longTest("a value's controls reach a pipe, but a terminal only with --raw", async () => {
+longTest("control characters in a value are printed to a pipe, but escaped on a terminal without --raw", async () => {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   const value = "a\x1b[31m\x9b\u202e\n\tb";

@@ -84,7 +84,7 @@ const refusalOf = (servers: Servers, name: string) =>
   assertRejects(() => servers.start(name, { join: true }), ConfigurationError, "its cluster was replaced");
 
 longTest(
-  "replaced nodes refuse to restart while the new cluster is down, until their markers are deleted",
+  "old nodes of a recovered cluster refuse to restart until their marker files are deleted",
   async () => {
     await using servers = new Servers();
     const config = await replaceCluster(servers);
@@ -100,7 +100,7 @@ longTest(
   },
 );
 
-longTest("a replaced node reports its newer file to a restarted successor, and joins once it is renamed", async () => {
+longTest("an old node reports its newer state file to the recovered cluster, and joins once it is moved", async () => {
   await using servers = new Servers();
   const config = await replaceCluster(servers);
   await servers.start("A", { join: true });
@@ -115,7 +115,7 @@ longTest("a replaced node reports its newer file to a restarted successor, and j
   await refusalOf(servers, "B");
 });
 
-longTest("a node keeps the store that two restored nodes contradict, and recover reads it", async () => {
+longTest("a node sets its store aside if two rolled-back nodes contradict it, and recover can read it", async () => {
   await using servers = new Servers();
   const client = await bootstrap(servers);
   const config = configure(servers);
@@ -164,7 +164,7 @@ longTest("a removed node says how to make it a member again, each time it starts
   assert(logged(servers, "C", "start it with --join"));
 });
 
-longTest("recover takes the predecessor from a valid header, and counts no instance of a partial backup", async () => {
+longTest("recover records a valid cluster ID as the predecessor, with instance 0 for a partial backup", async () => {
   const headers = [
     [{ cluster_id: "x".repeat(100) }, undefined],
     [{ cluster_id: "abc" }, [["abc", 7]]],

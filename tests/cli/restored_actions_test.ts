@@ -79,14 +79,14 @@ systemTest("a restore counts the actions that will run, and can hold them until 
   const old = busyAt(Date.now() - HOUR_MS);
   const backup = backupOf(old);
 
-  await t.step("a dry run and an import name them", async () => {
+  await t.step("restore --dry-run and kv import count the backup's actions by name", async () => {
     assertStringIncludes(await restore(0, backup, "--dry-run"), "have run since the backup: 3 mail, 1 ping.");
     const [json] = (await run(0, ["kv", "import", "-", "--dry-run", "--json", HOLD], backup)).split("\n");
     const counts = (name: string, held: number) => ({ name, runnable_count: 0, held_count: held });
     assertEquals(JSON.parse(json!).actions, [counts("mail", 3), counts("ping", 1)]);
   });
 
-  await t.step("a restore that was killed without the option gives workers nothing, and goes on with it", async () => {
+  await t.step("an interrupted restore gives workers no actions, and can be repeated to hold them", async () => {
     const killed = cluster.restorer();
     killed.check((await cluster.client.status("A"))!.machine!, HEADER);
     await killed.close();
@@ -102,14 +102,14 @@ systemTest("a restore counts the actions that will run, and can hold them until 
     assertStringIncludes(await run(0, ["status"]), "4 actions are held");
   });
 
-  await t.step("neither a repeat nor a later backup releases them", async () => {
+  await t.step("held actions stay held after a repeated restore, and in a later backup", async () => {
     assertStringIncludes(await restore(0, backup, HOLD), "wrote 0 keys");
     assertStringIncludes(await restore(1, backup, ...REPLACE), "it would release actions");
     assertStringIncludes(await restore(0, await cluster.backup(), ...REPLACE), "no worker will get them");
     assertEquals(await claim(), 0);
   });
 
-  await t.step("an operator releases and cancels them, and a rollback holds them again", async () => {
+  await t.step("held actions can be released or cancelled, and another restore holds them again", async () => {
     await send(".timers.retry", { state: "held", name: "mail" });
     assertEquals(await claim(), 3);
     await send(".timers.cancel", { state: "held" });
@@ -138,7 +138,7 @@ systemTest("recover holds the actions of a backup, and refuses to hold those of 
   assertEquals([await warns("--from", `${servers.directory}/test/A.json`), await warns()], [true, false]);
 });
 
-systemTest("load holds actions, and a released one keeps its date", () => {
+systemTest("load can hold actions, and a released action keeps its due time", () => {
   const old = busyAt(START_MS);
   old.order({ inMs: HOUR_MS });
   const { post } = reloaded(old, true);
@@ -156,7 +156,7 @@ systemTest("restore and recover do not wait for the old cluster's wrong clock", 
   assertEquals(await cluster.claim(), 3);
 });
 
-systemTest("a restore runs work soon if it was due by the old cluster's wrong clock, and keeps later dates", () => {
+systemTest("a restore reschedules work that was due by the old cluster's fast clock, and keeps later work", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claims = ["paused", "released", "failed", "kept", "result"].map((text) => old.begin({ text }));
   const [paused, released, failed, kept, result] = claims;
@@ -183,7 +183,7 @@ systemTest("a restore runs work soon if it was due by the old cluster's wrong cl
   assertEquals(post.listed({ state: "pending" }), later);
 });
 
-systemTest("a restored action runs soon if a worker released it after the last evidence of the wrong clock", () => {
+systemTest("a restored action runs soon if a worker released it while the old cluster's clock was ahead", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claim = old.begin();
   old.wait(1000);
@@ -191,7 +191,7 @@ systemTest("a restored action runs soon if a worker released it after the last e
   assertEquals(reloaded(old).post.claim().map(({ id }) => id), [claim.id]);
 });
 
-systemTest("a restored result whose time was corrected can still be cancelled by the ID of its action", () => {
+systemTest("a result command rescheduled by a restore can still be cancelled by its action's ID", () => {
   const old = postAt(START_MS + YEAR_MS);
   const claim = old.begin();
   old.do("setBroken", true);
@@ -202,7 +202,7 @@ systemTest("a restored result whose time was corrected can still be cancelled by
   assertEquals(post.listed(), []);
 });
 
-systemTest("an ID from an earlier cluster's wrong clock does not reschedule a later action or a skipped run", () => {
+systemTest("a second restore does not reschedule work because of an ID from the first cluster's fast clock", () => {
   const first = postAt(START_MS + YEAR_MS, new Sweeper());
   first.order({ inMs: HOUR_MS });
   const { post: second } = reloaded(first);
@@ -211,7 +211,7 @@ systemTest("an ID from an earlier cluster's wrong clock does not reschedule a la
   assertEquals(reloaded(second).post.listed(), second.listed());
 });
 
-systemTest("a recurring command follows the new clock, unless its runs may have been skipped", () => {
+systemTest("a restored recurring command follows the new clock, unless it may have been skipped on purpose", () => {
   const hoursToNextRun = (post: StandalonePost) => (post.listed({ name: "sweep" })[0]!.at - START_MS) / HOUR_MS;
   const { post } = reloaded(postAt(START_MS + YEAR_MS, new Sweeper()));
   assertEquals(hoursToNextRun(post), 1);

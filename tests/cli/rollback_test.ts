@@ -101,7 +101,7 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
   assertEquals([moved.signal.aborted, later.signal.aborted], [false, false]);
 });
 
-systemTest("an election's writes are flagged from the takeover on, and keep their condition", async () => {
+systemTest("a holder's writes set the election flags, and fail if their condition does not hold", async () => {
   await using store = await start();
   const { client } = store;
   const holder = new HolderWrites(client);

@@ -103,7 +103,7 @@ systemTest("status --saved says why it cannot use a file or an argument", async 
   await fails("A --saved", 1, /Cannot read the state of node A .*directory/);
 });
 
-systemTest("slots that are several saves apart count as damage only if the file is not changing", () => {
+systemTest("a state file whose slots are several saves apart counts as damaged only if it is not changing", () => {
   using host = hostWith("0.9.0/state");
   using stack = new DisposableStack();
   const store = stack.adopt(StateStore.open(host.file), (store) => store.close());

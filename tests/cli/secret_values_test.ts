@@ -43,7 +43,7 @@ async function logOfServe(secret: boolean, ...flags: string[]): Promise<[log: st
   return [node.log, misfit];
 }
 
-systemTest("with a secret, the log has keys and sizes, and neither it nor a misfit quotes a value", async () => {
+systemTest("with a secret, the log shows keys and sizes, and no log line or schema error quotes a value", async () => {
   for (const format of ["text", "json"]) {
     const [log, misfit] = await logOfServe(true, "--log", format);
     assert(!log.includes(PASSWORD), log);
@@ -57,7 +57,7 @@ systemTest("with a secret, the log has keys and sizes, and neither it nor a misf
 });
 
 systemTest(
-  "with a secret, the library's errors quote no value to callers or the log, which has their place",
+  "with a secret, library errors hide values from callers and the log, which gives their line",
   async () => {
     await using cluster = await Cluster.create({ names: ["A"], secret: true });
     await using node = await serveHere(["A", "--config", cluster.configFile, "--node", MACHINE]);
@@ -76,7 +76,7 @@ systemTest(
 );
 
 systemTest(
-  "with a secret, a failed timer keeps its whole error, and the log has only the commands of timers",
+  "with a secret, a failed timer stores its whole error, and the log omits timer arguments",
   async () => {
     await using cluster = await Cluster.create({ names: ["A"], secret: true });
     await using node = await serveHere(["A", "--config", cluster.configFile, "--node", MACHINE]);

@@ -77,7 +77,7 @@ Deno.test("no node is blamed if it is unknown which of two clusters is the right
   }
 });
 
-Deno.test("a removed member is not said to wait for admission", () => {
+Deno.test("doctor reports a removed member as removed, and not as waiting for admission", () => {
   const cluster = new VirtualCluster();
   cluster.crash("C");
   const memory = cluster.node("B").membership.voter.storageId;
@@ -110,7 +110,7 @@ const NeverEndsNode = withParts(FollowingNode, {
   },
 });
 
-Deno.test("after two recoveries, neither cluster is taken for the successor of the other", () => {
+Deno.test("doctor reports two separately recovered clusters, and calls neither the successor", () => {
   const cluster = new VirtualCluster({ nodeClass: NeverEndsNode });
   for (const name of "ABC") cluster.crash(name);
   for (const [name, nowMs] of [["A", 1.8e12], ["B", 1.8e12 + 60_000]] as const) {
@@ -166,7 +166,7 @@ systemTest("with join and no state file, doctor names recovery from a backup ins
   for (const { next } of findings) assertMatch(next, /recover A --from BACKUP --config \S+$/);
 });
 
-longTest("doctor looks for no state of another host's node here, and warns about two members", async () => {
+longTest("doctor does not look locally for a remote node's state, and warns about a two-member cluster", async () => {
   await using servers = new Servers();
   await Promise.all([..."ABC"].map((name) => servers.start(name)));
   await servers.admitted("A", "B", "C");

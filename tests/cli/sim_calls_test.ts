@@ -30,7 +30,7 @@ const PLANNING = { sample: () => ["plan"] };
 const failureOf = (create: () => Replicable, deployed = shop(1)): string =>
   failureLines(dryRun(create, deployed).mistake!).join(" ").replace(/\s+/g, " ");
 
-Deno.test("a sampled call is bound to all versions in which it has the same meaning", () => {
+Deno.test("a sampled call states the range of versions in which it has the same meaning", () => {
   const sampleOf = (create: () => Replicable) => boundSampleOf(create())(() => 0, null);
   assertEquals(sampleOf(shop(1)), '["price",1]@1');
   assertEquals(sampleOf(converting(IN_CENTS)), '["price",100]@2');
@@ -54,7 +54,7 @@ longTest("the dry run finds a waiting timer without a conversion", () => {
   assertMatch(failureOf(converting({}), shop(1, PLANNING)), /the timer price 1: .*no conversion.* would wait/);
 });
 
-longTest("the dry run counts old calls separately, and accepts one that has no conversion", () => {
+longTest("the dry run counts calls of an old version separately, and allows one without a conversion", () => {
   const converted = dryRun(converting(IN_CENTS), shop(1));
   assertEquals(converted.mistake, null);
   assertEquals(converted.tallies.get("price@1")?.refused, 0);

@@ -173,7 +173,7 @@ for (const [name, [create, expected]] of Object.entries(RENAMES)) {
   });
 }
 
-Deno.test("a nested field counts as dropped, unless a transform has moved it", () => {
+Deno.test("the dry run reports a nested field that a new schema drops, unless a transform moves it", () => {
   const taking = (transform: (given: { lines: Item[] }) => unknown) => {
     const validate = (value: unknown) => ({ value: transform(value as never) });
     const record = withSchema({ "~standard": { version: 1, validate } }, () => {});

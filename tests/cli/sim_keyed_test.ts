@@ -149,7 +149,7 @@ longTest("a storm that breaks a machine's invariant shrinks to two commands, and
   assertStringIncludes(replay(schedule, subject).violation!.message, "the count is negative");
 });
 
-longTest("a storm refills a node in few slices, however many items the machine has written", () => {
+longTest("a storm transfers the store to a node in few messages, however many items it has", () => {
   const Large = machine({
     name: "counter",
     collections: { items: collection<number, number>() },

@@ -60,7 +60,7 @@ function outputOf(createMachine: () => Replicable, createDeployed?: () => Replic
   return lines.join(" ").replace(/\s+/g, " ");
 }
 
-systemTest("the dry run checks a later version, watches what an index returns, and shows only items", () => {
+systemTest("the dry run detects a mutated index result in a later version, and reports only stored items", () => {
   const output = outputOf(shop(-1, { versions: { 3: { calls: {} } } }));
   assertMatch(output, /changes the value of "debt0" in prices/);
   assertMatch(output, /stock stock leaves prices\/debt0 = \S+, prices\/debt1 = \S+ .*check returned false/);
@@ -177,7 +177,7 @@ Deno.test("a storm reports an old item on which a new index throws", () => {
   assertMatch(firstViolation(failsOnOldItem, shop(1))!.message, /the index prices.other has failed on \S+tea/);
 });
 
-longTest("a storm reports an impure index, except in the deployed build", () => {
+longTest("a storm reports an impure index function, unless it belongs to the build that is being replaced", () => {
   let count = 0;
   const impure = indexedBy(() => [count++]);
   assertMatch(firstViolation(impure)!.message, /the index prices.other has the entries .* but a full scan/);
@@ -185,7 +185,7 @@ longTest("a storm reports an impure index, except in the deployed build", () => 
   assertEquals(firstViolation(shop(2), impure, true, 3), undefined);
 });
 
-Deno.test("the replay command names the deployed file", () => {
+Deno.test("the replay command includes the --from file", () => {
   const job = { bug: null, master: false, nodes: null, nodeFile: "new.ts", fromFile: "old.ts", faults: [] };
   assertEquals(replayCommand(7, job), "paxos sim --seed 7 --node new.ts --from old.ts");
 });

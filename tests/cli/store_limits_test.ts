@@ -30,7 +30,7 @@ longTest("the commands can page, resume and restore, whatever keys and values th
     assertEquals((await run("kv", "list", "--after-json=7")).code, 2);
   });
 
-  await t.step("a list resumes after the writes to other keys", async () => {
+  await t.step("a list's resume revision is past earlier writes to other keys, and starts a watch", async () => {
     const other = await kv.put("other", "");
     const listed = await kv.list("o/");
     assert(other.outcome === "chosen" && listed.outcome === "value");
@@ -77,7 +77,7 @@ function busyStore(keyAt: (instance: number) => string): PaxosClient {
   } as unknown as PaxosClient;
 }
 
-longTest("a store copy keeps one change of a busy key, and fails before its file far exceeds the quota", async () => {
+longTest("copyStore keeps one change per key, and fails before its temporary file far exceeds the quota", async () => {
   const listener = { onProgress() {}, retrying() {} };
   using copy = await copyStore(busyStore(() => "a"), {}, listener);
   assertEquals(copy.size, 31);

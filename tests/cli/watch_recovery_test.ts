@@ -28,7 +28,7 @@ Deno.test("watch prints the current value, or its absence, after the gap of a re
   assertEquals(await watched(events, null, null), [...events, update(FAR, null)]);
 });
 
-Deno.test("watch prints no extra value after an ordinary gap, in a replay, or if it delivers it anyway", async () => {
+Deno.test("watch prints no extra value after an ordinary gap, in a replay, or if an update follows", async () => {
   for (const to of [2000, FAR]) assertEquals(await watched([gap(3, to)], "x", 5), [gap(3, to)]);
   assertEquals(await watched([gap(0, FAR)], "x", 5, 0), [gap(0, FAR)]);
   const events = [gap(0, FAR), update(FAR + 1, "new")];

@@ -86,7 +86,7 @@ longTest("a guard whose deadline passes before that of its parent is not reporte
   assertEquals(await ended, { code: 99, noted: "" });
 }, NEEDS);
 
-longTest("a daemon outlives its command only after a job's success, or on request", async () => {
+longTest("a command's daemon is left running only after a successful job, or with --keep-daemons", async () => {
   for (
     const [keepsDaemons, exitCode, stays, note] of [
       ["never", 0, false, /left daemons: .*sh \(PID \d+\).*stopping them.*--keep-daemons/],
@@ -127,7 +127,7 @@ longTest("a command that reaches its time limit fails with 124, whatever its own
   assertEquals(await holder("exit 5", { timeoutMs: 2 ** 32 }).ended, { code: 5, noted: "" });
 }, NEEDS);
 
-longTest("a session gets no SIGTERM while its parent is shutting it down", async () => {
+longTest("a child in its own process session gets no SIGTERM while its parent shuts it down", async () => {
   using step = new Step();
   const worker = step.command('trap "echo early > $0; exit" TERM; trap "echo orderly > $0; exit" USR1');
   const { child, ended } = holder(`trap 'sleep 0.5; kill -USR1 $!; wait' TERM; setsid ${worker} & wait`);

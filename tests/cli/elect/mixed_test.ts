@@ -17,7 +17,7 @@ async function start() {
   return Object.assign(hosts, { run, client, started: () => hosts.runs.map(({ host }) => host) });
 }
 
-systemTest("a service waits for a dead holder's longer TTL, also the default one, and says why", async () => {
+systemTest("a standby service waits for a dead holder's longer TTL, and logs why if it is unusually long", async () => {
   for (const ttlMs of [10_000, 30_000]) {
     await using hosts = await start();
     const holder = await hosts.service("a", {}, { ttlMs });
@@ -32,7 +32,7 @@ systemTest("a service waits for a dead holder's longer TTL, also the default one
   }
 });
 
-systemTest("a contender with the default TTL leaves a live holder alone, and a displaced one reports it", async () => {
+systemTest("a contender with the default TTL does not evict a live holder, and an evicted holder logs it", async () => {
   await using hosts = await start();
   const holder = await hosts.service("a", {}, { ttlMs: 60_000 });
   await hosts.advance(1000);
@@ -87,7 +87,7 @@ systemTest("a claim fails if its TTL needs a lease and the table of leases is fu
 });
 
 for (const kind of ["job", "service"] as const) {
-  systemTest(`a ${kind} starts in a full store, and its key stays marked while it runs`, async () => {
+  systemTest(`a ${kind} starts in a full store, and its key keeps the election flags while it runs`, async () => {
     await using hosts = await start();
     const { client, run } = hosts;
     await run(client.kv.put("data", "x".repeat(2000)));
@@ -144,7 +144,7 @@ systemTest("no contender overwrites an ordinary value, even one that resembles i
   assertEquals(hosts.started(), []);
 });
 
-systemTest("a single read returns both the value of an elected key and its claim", async () => {
+systemTest("one read returns both the value of an election's key and its holder's TTL", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   const key = "it";
@@ -158,7 +158,7 @@ systemTest("a single read returns both the value of an elected key and its claim
   assertEquals([value, isOrdinary, claim?.ttlMs, reads], ["holder", false, 10_000, 1]);
 });
 
-systemTest("a corrected job runs after the deletion that its refusal advises", async () => {
+systemTest("a job with a changed command runs after the key is deleted as its error advises", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   await run((await hosts.job("a", { tookMs: 100, code: 1 })).left);
@@ -184,7 +184,7 @@ systemTest("a job's default wait outlasts a dead holder's longer TTL", async () 
 });
 
 systemTest(
-  "a different job fails during and after a run, and the same job is skipped silently",
+  "during and after a run, another job on the same key fails, and the same job is skipped",
   async () => {
     await using hosts = await start();
     await hosts.job("a", { tookMs: 5000 });
@@ -244,7 +244,7 @@ for (const kind of ["job", "service"] as const) {
   });
 }
 
-systemTest("a job that gives up warns of a silent holder or an old record, but not of a live holder", async () => {
+systemTest("a job that times out warns if the holder has stopped renewing, but not if it is alive", async () => {
   await using hosts = await start();
   const holder = await hosts.job("a");
   await hosts.advance(10_000);
@@ -296,7 +296,7 @@ systemTest("revoking a key lease neither shortens a standby's wait nor counts as
 });
 
 systemTest(
-  "acquire renews its key and its expiring key lease at a third of the TTL, and is not called silent",
+  "acquire renews its key lease at a third of the TTL, and a standby does not report it as dead",
   async () => {
     await using hosts = await start();
     const { client, run } = hosts;
@@ -316,14 +316,14 @@ systemTest(
   },
 );
 
-systemTest("a job is skipped after a stored record of its run that says done, and has no flags", async () => {
+systemTest("a job is skipped if the key records its run as done, even without election flags", async () => {
   await using hosts = await start();
   await hosts.run(hosts.client.propose("done 10 b 2026-01-31T00:00:00Z 5f3a91c2", { key: "it" }));
   const skipped = await hosts.job("a");
   assertEquals([await hosts.run(skipped.left), skipped.warnings, hosts.started()], [0, [], []]);
 });
 
-systemTest("a different job does not retry a failed run, but may take the key for the next run", async () => {
+systemTest("another job on the same key cannot retry a failed run, but may take over for the next run", async () => {
   await using hosts = await start();
   const { run } = hosts;
   await run((await hosts.job("a", { tookMs: 100, code: 1 })).left);
@@ -333,7 +333,7 @@ systemTest("a different job does not retry a failed run, but may take the key fo
   assertEquals([await run(next.left), next.warnings, hosts.started()], [0, [], ["a", "c"]]);
 });
 
-systemTest("a different job fails after a contender has freed the key of a dead holder", async () => {
+systemTest("another job on the same key still fails after a contender has freed it from a dead holder", async () => {
   await using hosts = await start();
   const holder = await hosts.job("a", {}, { ttlMs: 20_000 });
   await hosts.advance(2000);
@@ -342,7 +342,7 @@ systemTest("a different job fails after a contender has freed the key of a dead 
   assertEquals(await hosts.run((await hosts.job("c", {}, { identity: "report", retries: false })).left), 125);
 });
 
-systemTest("a job and a service refuse each other's key, but a label on the same command is silent", async () => {
+systemTest("a job and a service refuse each other's key, but labelling an existing job causes no warning", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   await run((await hosts.job("a", { tookMs: 100 }, { identity: "command" })).left);

@@ -38,7 +38,7 @@ for (const kind of ["acquire", "service", "job"] as const) {
   }
 }
 
-systemTest("contenders that give up name the session, and its release frees the key", async () => {
+systemTest("contenders that time out name the session that holds the key, whose release frees it", async () => {
   await using hosts = await startLocked("release");
   const { client, run } = hosts;
   for (const kind of ["service", "job"] as const) {
@@ -60,7 +60,7 @@ systemTest("acquire refuses a value that has a TTL, but is no lock", async () =>
   await assertRejects(() => run(client.acquire("native", { ttlMs })), LeaseError, "holds an ordinary value");
 });
 
-systemTest("acquire takes a released lock, but not data that has replaced it", async () => {
+systemTest("acquire takes the key of a released session lock, but not one that holds ordinary data", async () => {
   await using hosts = await startLocked("release");
   const { client, run } = hosts;
   const cases = [
