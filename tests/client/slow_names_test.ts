@@ -28,7 +28,7 @@ for (const running of ["ABC", "C"]) {
   });
 }
 
-longTest("a report does not wait for the name of a node that its peers do not hear", async () => {
+longTest("a status report does not wait for the DNS lookup of a node that its peers cannot reach", async () => {
   const reports = await reportsWith("AB", () => new Promise(() => {}));
   assert(reports.find(({ name }) => name === "C")!.isUnresolved);
 });

@@ -28,7 +28,7 @@ systemTest("workers run actions over HTTP", async (test) => {
   const get = (token: string, path: string) => http.ask("GET", path, { authorization: `Bearer ${token}` });
   const isLogged = async (text: string): Promise<boolean> => (await get("root", "/queries/log"))[2].includes(text);
 
-  await test.step("each call needs the right to its action", async () => {
+  await test.step("claiming, renewing and finishing actions need the right to that action", async () => {
     for (const [name, fields] of Object.entries({ claim: {}, renew: { claims: [] }, finish: { results: [] } })) {
       const command = `.actions.${name}`;
       assertEquals((await send("worker", command, fields)).status, 200, name);
@@ -47,7 +47,7 @@ systemTest("workers run actions over HTTP", async (test) => {
     assertEquals((await get("worker", "/queries/.timers"))[0], 403);
   });
 
-  await test.step("a result needs the right to its command", async () => {
+  await test.step("finishing an action needs the right to its result command", async () => {
     await send("caller", "order");
     const [{ claim }] = (await send("worker", ".actions.claim")).answer.actions;
     const finish = (...commands: unknown[]) =>
@@ -58,7 +58,7 @@ systemTest("workers run actions over HTTP", async (test) => {
     await until("the result is recorded", () => isLogged("allowed"));
   });
 
-  await test.step("work needs no further right, and a forbidden result waits without its batch", async () => {
+  await test.step("a worker needs no extra rights, and a forbidden result does not delay the others", async () => {
     using client = await PaxosClient.open({ urls: [http.url("")], token: "worker" });
     for (const text of ["forbidden", "by the client"]) await send("caller", "order", { text });
     const working = client.connect(Post).work(

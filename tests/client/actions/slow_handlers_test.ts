@@ -17,7 +17,7 @@ workerTest("a batch of handlers that each compute for seconds keeps its claims",
 });
 
 workerTest(
-  "handlers that resume together and compute send the renewals of all workers in between",
+  "workers renew their claims between CPU-bound handlers that resume at the same time",
   async (connection, runtime) => {
     const renewals: number[] = [];
     let last = sleep(200);
@@ -38,7 +38,7 @@ workerTest(
 );
 
 workerTest(
-  "a new worker learns from its first handler that the others may compute in one turn",
+  "a new worker loses no claim if its handlers each block the event loop for seconds",
   async (connection, runtime) => {
     let loading: Promise<void> | undefined;
     connection.post.order({ count: 6 });
@@ -124,7 +124,7 @@ workerTest("a stopping worker does not wait for a handler that has timed out", a
 });
 
 workerTest(
-  "a process runs one crash suspect at a time, also beside a busy worker",
+  "a process runs one action suspected of crashing it at a time, even beside a busy worker",
   async (connection) => {
     const { post } = connection;
     const names = ["mail", "mailAll"];
@@ -171,7 +171,7 @@ workerTest(
 );
 
 workerTest(
-  "a worker with short jobs asks for ordinary claims again after a hundred of them",
+  "a worker stops asking for long claims after a hundred short handlers",
   async (connection, runtime) => {
     connection.work(async () => {
       await sleep(10);
@@ -191,7 +191,7 @@ workerTest(
 );
 
 workerTest(
-  "a crash suspect whose result is refused does not block the suspects of other action names",
+  "an action suspected of crashes does not block other suspects if its result is refused",
   async (connection) => {
     const { post } = connection;
     const names = ["mail", "mailAll"];

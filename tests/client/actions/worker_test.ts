@@ -163,7 +163,7 @@ workerTest("a worker retries its live query until a node accepts it", async (con
 });
 
 workerTest(
-  "a result keeps its claim in a full store, while other actions finish and fail",
+  "a worker keeps a claim whose result does not fit in a full store, and handles other actions",
   async (connection) => {
     const { intercept, post } = connection;
     connection.intercept = (call, run) => /large|refused/.test(call) ? STORE_FULL : run();
@@ -178,7 +178,7 @@ workerTest(
   },
 );
 
-workerTest("a worker runs one crash suspect at a time, concurrently with other actions", async (connection) => {
+workerTest("a worker runs one action suspected of crashing it at a time, beside other actions", async (connection) => {
   const suspects = connection.post.order({ count: 2 });
   for (let death = 0; death < 2; death++) {
     connection.post.claim({ limit: 2 });

@@ -29,7 +29,7 @@ function siteTest(name: string, scenario: (site: Site, client: PaxosClient, size
   }
 }
 
-siteTest("the calls of one turn take few requests, and queries share one poll", async (site, client, sizes) => {
+siteTest("concurrent calls are batched, and their queries share one quorum poll", async (site, client, sizes) => {
   const bank = client.connect(Bank);
   const balances = await times(64, (at) => bank.do("add", ["a", 1], { idempotencyKey: `key ${at}` }));
   assertEquals(new Set(balances).size, 64);
@@ -46,7 +46,7 @@ siteTest("the calls of one turn take few requests, and queries share one poll", 
   assertEquals([sizes, polls <= 1], [[64], true]);
 });
 
-siteTest("a node that is cut off answers only the tokens that it has reached", async (site, client) => {
+siteTest("a partitioned node answers a query only if it has reached the atLeast token", async (site, client) => {
   const bank = client.connect(Bank);
   const old = await tokenOf(client);
   await site.sleep(3000);
@@ -69,7 +69,7 @@ siteTest("a node that is cut off answers only the tokens that it has reached", a
   }
 });
 
-siteTest("the refusal of a query with a token asks no other node", async (_, client) => {
+siteTest("a query with an atLeast token is not retried on another node after a refusal", async (_, client) => {
   const bank = client.connect(Bank);
   const atLeast = await tokenOf(client);
   const { exchange } = routerOf(client);

@@ -31,7 +31,7 @@ function conflict(...calls: [string, unknown, { idempotencyKey?: string }][]): b
 }
 
 for (const seed of [1, 2, 3]) {
-  systemTest(`commands have the same outcomes, effects and counts together as alone, seed ${seed} (C20)`, async () => {
+  systemTest(`batched commands have the same outcomes and effects as single ones, seed ${seed} (C20)`, async () => {
     const random = new Random(seed);
     const account = () => "abcdefghijkl"[random.below(12)]!;
     const calls = Array.from({ length: 150 }, (): [string, unknown, object] => {
@@ -64,7 +64,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-systemTest("a query has the same outcome in a batch and with a token as alone, whatever it returns", async () => {
+systemTest("a query has the same outcome alone, in a batch and with atLeast, whatever it returns", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
   using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
   const token = await tokenOf(node.client);
@@ -92,7 +92,7 @@ systemTest("a query has the same outcome in a batch and with a token as alone, w
   }
 });
 
-systemTest("a caller who changes an answer does not change the answer of another", async () => {
+systemTest("mutating the answer of a batched query does not affect another caller's answer", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   const expected = await bank.ask("rows", 0);
@@ -111,7 +111,7 @@ const UNUSUAL_COMMANDS: Record<string, (at: number) => object> = {
   }),
 };
 for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
-  systemTest(`the commands of one turn run in their order, although ${condition}`, async () => {
+  systemTest(`commands issued in one event loop turn run in order, although ${condition}`, async () => {
     await using node = await runNode({ machine: Bank, temporary: true });
     const bank = node.client.connect(Bank);
     // With few sessions, the commands that are sent again must open more.
@@ -177,7 +177,7 @@ systemTest("guardQueries: false lifts the time limit only for the node's own cli
   assertEquals((await settled(remote.connect(Bank).ask("wait", 300))).code, "overlong");
 });
 
-systemTest("a loop of unguarded queries does not block the master", async () => {
+systemTest("with guardQueries: false, a loop of queries does not block the master", async () => {
   await using node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
@@ -227,7 +227,7 @@ systemTest("stop finishes the calls that wait for the end of their turn, and ref
 });
 
 systemTest(
-  "a query with a token sees its command without a request at an embedded node, and is counted (C21)",
+  "an embedded node answers a query with atLeast directly, sees the command, and counts it (C21)",
   async () => {
     await using node = await runNode({ machine: Bank, temporary: true });
     const bank = node.client.connect(Bank);
@@ -240,7 +240,7 @@ systemTest(
   },
 );
 
-systemTest("a query with a token that throws a refusal runs once, as a function call", async () => {
+systemTest("a query with atLeast that throws a Refusal runs once, without a request", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   const atLeast = await tokenOf(node.client);
@@ -250,7 +250,7 @@ systemTest("a query with a token that throws a refusal runs once, as a function 
   assert((await countsOf(node)).some((line) => line.includes('"refusal"') && line.endsWith(" 1")));
 });
 
-systemTest("a backlog of slow direct queries shares runs, times out, and outlasts a stop", async () => {
+systemTest("with guardQueries: false, queued queries share runs, time out, and finish after a stop", async () => {
   const node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
@@ -275,7 +275,7 @@ systemTest("runNode refuses a guardQueries that is no boolean", async () => {
   );
 });
 
-systemTest("a loop of queries with a token does not block the node", async () => {
+systemTest("a loop of queries with an atLeast token does not block the node", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
@@ -285,7 +285,7 @@ systemTest("a loop of queries with a token does not block the node", async () =>
   assertEquals(await writing, 2);
 });
 
-systemTest("a query with a token does not see its caller's context", async () => {
+systemTest("a query with an atLeast token does not see its caller's AsyncLocalStorage", async () => {
   const storage = new AsyncLocalStorage<string>();
   const Spy = machine({
     name: "spy",
@@ -301,7 +301,7 @@ systemTest("a query with a token does not see its caller's context", async () =>
   assertEquals([answer, sizes], ["none", []]);
 });
 
-systemTest("a token is refused if it is malformed, from another cluster, or from the future", async () => {
+systemTest("an atLeast token is refused if it is malformed, from another cluster, or from the future", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
   await using other = await runNode({ machine: Bank, temporary: true });
   const own = await tokenOf(node.client);

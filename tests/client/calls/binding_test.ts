@@ -42,7 +42,7 @@ const answerOf = (call: Promise<unknown>) => settled(call).then(({ answer, kind 
 const lastCall = ({ trace }: DeployCluster) =>
   trace.findLast((line) => line.includes("asked to set"))?.split(" ").at(-1);
 
-clientTest("a connection states the version of its call, its options or its definition", {}, async (scene) => {
+clientTest("a call's version comes from its options, else its connection, else its machine", {}, async (scene) => {
   const { client, cluster, deploy } = scene;
   await deploy(Wallet3);
   const cases = {
@@ -121,7 +121,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-clientTest("while no node answers, a bound call keeps its timeout, and a watch its signal", {}, async (scene) => {
+clientTest("while no node answers, a versioned call still times out, and a watch can be aborted", {}, async (scene) => {
   for (const name of NAMES) scene.cluster.crash(name);
   const wallet = scene.client.connect(Wallet1);
   const stopping = new AbortController();

@@ -55,12 +55,12 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     assertEquals([await shop.do("buy", "A1"), await shop.ask("count"), await shop.do("forget", "A1")], [1, 1, null]);
   });
 
-  await test.step("the calls work without their connection as receiver", async () => {
+  await test.step("do, ask and watch work when destructured from their connection", async () => {
     const { do: run, ask, watch } = shop;
     assertEquals([await run("forget", "A1"), await ask("count"), (await watch("count").next()).value], [null, 1, 1]);
   });
 
-  await test.step("a refusal has its message, its data and its outcome", async () => {
+  await test.step("a Refusal reaches the caller as a CallError with its message and data", async () => {
     for (const call of [() => shop.do("buy", "A1"), () => shop.ask("free", "A1")]) {
       const error = await errorOf(call());
       assertEquals([error.name, error.status, error.cause?.kind], ["CallError", 409, "refusal"]);
@@ -68,7 +68,7 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     }
   });
 
-  await test.step("a wrong name, version, size or idempotency key is the caller's mistake", async () => {
+  await test.step("a wrong name, version, size or idempotency key throws an error of the kind argument", async () => {
     assertEquals(await failureOf(shop.do("steal" as "crash")), "argument 400");
     assertEquals(await failureOf(shop.ask("count", undefined, { version: NaN })), "argument 400");
     assertEquals(await failureOf(shop.watch("count", undefined, { version: NaN }).next()), "argument 400");
@@ -78,7 +78,7 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     assertEquals(await failureOf(shop.do("buy", "A3", once)), "argument 422");
   });
 
-  await test.step("a bug has its reason only in the cause and the stack", async () => {
+  await test.step("the error for a machine's bug has the details only in its cause and stack", async () => {
     const error = await errorOf(shop.do("crash"));
     assertEquals([error.kind, error.status], ["bug", 500]);
     assertStringIncludes(error.cause!.reason, "SyntaxError");
@@ -102,7 +102,7 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     assertEquals(await Array.fromAsync(shop.watch("count", undefined, { signal: AbortSignal.abort() })), []);
   });
 
-  await test.step("a worker runs an action, and its result", async () => {
+  await test.step("a worker runs an action, and the command that it returns takes effect", async () => {
     const stop = new AbortController();
     const working = shop.work("mail", (seat) => ["buy", seat], { signal: stop.signal });
     await shop.do("order", "C1");
@@ -132,7 +132,7 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     assertEquals((await shop.timers.retry({ id: timer!.id })).retried, 1);
   });
 
-  await test.step("a full store is unavailable", async () => {
+  await test.step("a command in a full store fails as unavailable, with status 507", async () => {
     await node.client.setQuota(1000);
     assertEquals(await failureOf(shop.do("fill", 5000)), "unavailable 507");
   });
@@ -145,7 +145,7 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     assertThrows(() => node.client.connect(Shop, { version: 0 }), TypeError, "a whole number");
   });
 
-  await test.step("a call that precedes stop is finished", async () => {
+  await test.step("a call that starts before node.stop() still completes", async () => {
     const call = shop.do("forget", "A1");
     await node.stop();
     assertEquals(await call, null);
@@ -176,7 +176,7 @@ systemTest("a connection to a remote cluster returns answers and throws CallErro
     }
   });
 
-  await test.step("over UDP, without a quorum, a command is unknown and a query unavailable", async () => {
+  await test.step("without a quorum, a command over UDP fails as unknown and a query as unavailable", async () => {
     using client = await http.servers.client();
     const shop = client.connect(Shop);
     assertEquals(await shop.do("buy", "A2"), 2);

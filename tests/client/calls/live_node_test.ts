@@ -80,7 +80,7 @@ systemTest("a live query at a slow node does not make the client prefer that nod
     assertEquals(client.preferredNode, "B");
   }));
 
-systemTest("a live query goes to other nodes if its own has too many watches", () =>
+systemTest("a live query moves to another node if its node has too many watches", () =>
   run(async (site, add) => {
     site.node("A").server.node.execution.runtime!.queries.live.subscribe = (_, { wake }) => (wake("over_limit"), null);
     using client = await site.client();
@@ -93,29 +93,35 @@ systemTest("a live query goes to other nodes if its own has too many watches", (
     }
   }));
 
-systemTest("a live query leaves a silent connection, although datagrams pass", () =>
-  run(async (site, add) => {
-    using client = await site.client();
-    const counts = watch(site, client);
-    await site.sleep(2500);
-    const { send } = Connection.prototype;
-    site.scheduler.replace(Connection.prototype, {
-      send(this: Connection, ...args: Parameters<typeof send>) {
-        if (site.scheduler.current !== site.node("A").process) send.apply(this, args);
-      },
-    });
-    await Promise.all([add(), site.sleep(MOVE_MS)]);
-    assertEquals(counts, [1, 2]);
-  }));
+systemTest(
+  "a live query moves off a node whose TCP connection is silent, although UDP works",
+  () =>
+    run(async (site, add) => {
+      using client = await site.client();
+      const counts = watch(site, client);
+      await site.sleep(2500);
+      const { send } = Connection.prototype;
+      site.scheduler.replace(Connection.prototype, {
+        send(this: Connection, ...args: Parameters<typeof send>) {
+          if (site.scheduler.current !== site.node("A").process) send.apply(this, args);
+        },
+      });
+      await Promise.all([add(), site.sleep(MOVE_MS)]);
+      assertEquals(counts, [1, 2]);
+    }),
+);
 
-systemTest("a live query that blocks its node for longer than a check gets its answer", () =>
-  run(async (site, add) => {
-    using client = await site.client();
-    const counts = watch(site, client, { ms: 3500 });
-    await site.sleep(5000);
-    await add();
-    await site.until("the change arrives", () => counts.at(-1) === 2, 10_000);
-  }));
+systemTest(
+  "a live query is answered even if it blocks its node beyond the client's health check",
+  () =>
+    run(async (site, add) => {
+      using client = await site.client();
+      const counts = watch(site, client, { ms: 3500 });
+      await site.sleep(5000);
+      await add();
+      await site.until("the change arrives", () => counts.at(-1) === 2, 10_000);
+    }),
+);
 
 systemTest("an embedded node runs its own live queries, except while it is cut off", () =>
   run(async (site, add) => {
@@ -161,14 +167,14 @@ async function storms(plant: (site: QuerySite) => void = () => {}): Promise<void
   for (let seed = 1; seed <= 8; seed++) await run((site, add) => (plant(site), storm(site, add)), seed);
 }
 
-longTest("in storms, live queries never go back, and are current while a node is still faulty", () => storms());
+longTest("in storms, live queries never return older answers, and stay current while a node is faulty", () => storms());
 
-longTest("the storms find a client that never checks its node", async () => {
+longTest("storms detect a client that never checks the health of its live query's node", async () => {
   const plant = ({ scheduler }: QuerySite) => scheduler.replace(LiveNode.prototype, { check() {} });
   await assertRejects(() => storms(plant), Error, "is stale");
 });
 
-longTest("the storms find a check that needs no quorum", async () => {
+longTest("storms detect a health check of a live query's node that skips the quorum", async () => {
   const { wait } = ReadBarrier.prototype;
   function skipQuorum(this: ReadBarrier, read: WaitingRead) {
     if (read.isRoutine) read.proceed();
@@ -178,7 +184,7 @@ longTest("the storms find a check that needs no quorum", async () => {
   await assertRejects(() => storms(plant), Error, "is stale");
 });
 
-longTest("the storms find a poll that omits the position of its last answer", async () => {
+longTest("storms detect a live query's poll that omits the position of its last answer", async () => {
   const { start } = Exchange.prototype;
   function forgetPosition(this: Exchange, ...[node, question, caller]: Parameters<typeof start>) {
     if (question.operation === "get" && question.after) {

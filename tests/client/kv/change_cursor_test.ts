@@ -38,14 +38,14 @@ function setUp(...answers: ChangesOutcome[]) {
   };
 }
 
-Deno.test("a cursor stops at exactly the revision, and later asks again for what lay beyond", async () => {
+Deno.test("a change cursor stops at the requested revision, and later refetches the changes beyond it", async () => {
   using c = setUp(writes(1), writes(2, 3), writes(3));
   assertEquals([await c.advanceTo(2), c.applied], [null, ["k1", "k2"]]);
   assertEquals([await c.advanceTo(2), await c.advanceTo(3), c.applied], [null, null, ["k1", "k2", "k3"]]);
   assertEquals(c.requests, [0, 1, 2].map((at) => ({ key: "k", prefix: true, after: revisionAt(at) })));
 });
 
-Deno.test("a cursor reports a gap, a refusal or silence at once, and can continue on another node", async () => {
+Deno.test("a change cursor reports a gap, refusal or timeout at once, and can continue on another node", async () => {
   const stops = [{ kind: "gap", oldest: 0 }, { kind: "refused", reason: "no" }, {
     kind: "stalled",
     failure: SILENCE,
@@ -67,14 +67,14 @@ Deno.test("a cursor asks busy nodes again for as long as its caller allows", asy
   }
 });
 
-Deno.test("progress renews a cursor's time for retries, but not its deadline", async () => {
+Deno.test("progress resets a change cursor's retry timeout, but not its overall deadline", async () => {
   for (const [leftMs, stop] of [[Infinity, null], [60, TOO_BUSY]] as const) {
     using c = setUp(BUSY, BUSY, writes(1), BUSY, BUSY, writes(2));
     assertEquals(await c.advanceTo(2, { retryMs: 40, untilMs: performance.now() + leftMs }), stop);
   }
 });
 
-Deno.test("a cursor keeps the first cluster that it knows, and delivers nothing from another", async () => {
+Deno.test("a change cursor reports a replaced cluster, and delivers none of its changes", async () => {
   using c = setUp(writes(1), writes(2));
   c.source.clusterId = "first";
   assertEquals(await c.advanceTo(1), null);
@@ -93,7 +93,7 @@ Deno.test("a waiting cursor reports a gap or refusal only after asking again wit
   }
 });
 
-Deno.test("a cursor pauses after a quick answer without progress, but not after a timeout", async () => {
+Deno.test("a change cursor pauses after an immediate empty or busy answer, but not after a timeout", async () => {
   const cases = [[BUSY, 5000, 1000], [BUSY, 0, 100], [writes(), 5000, 100], [SILENCE, 5000, 0]] as const;
   for (const [answer, waitMs, pauseMs] of cases) {
     using c = setUp(answer);

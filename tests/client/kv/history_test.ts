@@ -75,7 +75,7 @@ siteTest("a history has the current value even if the log does not", async (site
   assertEquals([values, since > revision, more], ["1", true, false]);
 });
 
-siteTest("a history keeps the values from before restores, but is complete only after the last", async (_, client) => {
+siteTest("a key's history spans restores, but is complete only since the last one", async (_, client) => {
   const first = (await client.status("A"))!.nodeInstanceNumber;
   for (const round of [1, 2, 3]) {
     await client.kv.put("k", String(round));

@@ -78,7 +78,7 @@ for (const master of [false, true]) {
       }
     });
 
-    await t.step("the empty prefix is not deleted", async () => {
+    await t.step("deleting the empty prefix throws a TypeError", async () => {
       chosen(await kv.put("kept", "v"));
       for (const [key, atomic] of [["", true], ["", false], [undefined as never, true]] as const) {
         assert(await kv.delete(key, { prefix: true, atomic }).catch((error) => error) instanceof TypeError);

@@ -65,7 +65,7 @@ siteTest("a re-created cluster ends a watch from a revision, and makes the other
   assertMatch(future.message, /has only reached revision/);
 });
 
-siteTest("a watch without a revision yields each state, until its loop falls behind", async (site, client) => {
+siteTest("a watch without a revision yields each state, and skips ahead if its consumer lags", async (site, client) => {
   const states = client.kv.watch("k");
   await states.next();
   for (const value of "12345") await put(client, "k", value);
@@ -109,7 +109,7 @@ Deno.test("a watch lists once, and shows no half of a transaction that falls bet
   assertEquals([summary(next), next.value!.entries.map(({ key }) => key)], ["m=later", ["a", "m", "z"]]);
 });
 
-Deno.test("each view of a mirror shows the keys of its time, in whatever order the views are read", () => {
+Deno.test("a watch's mirror gives snapshots that later changes do not affect, in whatever order they are read", () => {
   const random = new Random(1);
   const mirror = new Mirror([]);
   const model = new Map<string, KvEntry>();
@@ -150,7 +150,7 @@ Deno.test("a slow loop skips to the latest state although each answer holds one 
   assertEquals(seen, "1238");
 });
 
-Deno.test("a watch reads the changes after each page, before they leave the history", async () => {
+Deno.test("a watch fetches changes between the pages of its initial list, before the history drops them", async () => {
   const pages: Row[][] = ["a", "b", "c", "d"].map((key) => [[key, "old", 1]]);
   using network: VirtualNetwork = scripted(pages, (request) => {
     const instance = 1 + network.asked.filter(({ request }) => request.operation === "list" && request.limit).length;

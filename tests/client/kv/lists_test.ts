@@ -91,7 +91,7 @@ class ChangingStore {
   }
 }
 
-Deno.test("a list of several pages is the store at one instance, whatever it selects", async () => {
+Deno.test("a list of several pages is a consistent snapshot, whatever its options", async () => {
   const selections = [
     ...[{}, { keysOnly: true }, { after: "c/1" }, { separator: "/" }, { separator: "/", after: "c/1" }],
     { within: [["a", true], ["b", false], ["c/", true], ["e", true], ["h", true], ["k", true]] as const },
@@ -140,7 +140,7 @@ Deno.test("a list starts again if it has missed changes, and fails if that keeps
   assertEquals([await outcomeAfter(2), await outcomeAfter(3)], ["value", "refused"]);
 });
 
-Deno.test("a deletion that stops between batches is unknown, because some keys are gone", async () => {
+Deno.test("a prefix deletion that fails between batches is unknown, and reports how many keys are gone", async () => {
   const outcomes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen" }, {
     outcome: "not_chosen",
     cause: "busy",
@@ -153,7 +153,7 @@ Deno.test("a deletion that stops between batches is unknown, because some keys a
   assertMatch(JSON.stringify(await deleteInBatches(kv as never, "", {})), /"unknown".*after deleting 2 keys: busy/);
 });
 
-Deno.test("a deletion in batches sums the deleted keys, and has no count if one batch has none", async () => {
+Deno.test("a deletion in batches sums the deleted keys, and reports no count if a batch lacks one", async () => {
   const countOf = async (batch: object) => {
     const outcomes = [{ outcome: "not_chosen", cause: "too_large" }, { outcome: "chosen", ...batch }, {
       outcome: "chosen",

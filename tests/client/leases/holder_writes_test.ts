@@ -21,7 +21,7 @@ function createHolder() {
   return { cluster, writes };
 }
 
-Deno.test("a job's probe keeps its condition on the value", async () => {
+Deno.test("a job's write with a condition on the value is sent as a plain conditional write", async () => {
   const { cluster, writes } = createHolder();
   await writes.propose("token", { expect: "token" });
   assertEquals(cluster.calls, ["plain"]);
@@ -36,7 +36,7 @@ Deno.test("a claim that cannot publish its ttl fails, and writes nothing else", 
   }
 });
 
-Deno.test("a holder keeps its key lease if a full table refuses to renew it", async () => {
+Deno.test("a holder keeps its key lease if the lease table is too full to renew it", async () => {
   const { cluster, writes } = createHolder();
   const claim = { ttlMs: 60_000 };
   cluster.refusedOp = "renew";

@@ -68,7 +68,7 @@ longTest("one URL reaches every node and the master, and a large value is upload
   }
 });
 
-longTest("a refusal is definite with an address down, but unknown after a copy whose answer was lost", async () => {
+longTest("a refusal is final despite a dead URL, but unknown if an earlier attempt's answer was lost", async () => {
   await using http = await start();
   await using lossy = proxy(http.urls[0], async (operation, pass) => {
     const response = await pass();
@@ -113,7 +113,7 @@ longTest("an address that rejects every request fails no call", async () => {
   assertEquals(summary(await client.get({ key: "app/k", node: "A" })), "value");
 });
 
-longTest("a long poll ends with its call, so that its connection need not be closed", async () => {
+longTest("a retried long poll gets only the remaining time of its call", async () => {
   await using http = await start();
   const { promise: repeated, resolve } = Promise.withResolvers<void>();
   const timeouts: number[] = [];

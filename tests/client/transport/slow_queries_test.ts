@@ -49,7 +49,7 @@ siteTest("slow queries that queue at a node run once each", async (site, ask) =>
   assertEquals(site.runs, Array(6).fill("A"));
 });
 
-siteTest("only the first answer that needs TCP is computed for a datagram too", async (site, ask) => {
+siteTest("a query whose answer needs TCP runs twice the first time, and once afterwards", async (site, ask) => {
   for (let call = 0; call < 5; call++) await ask("page", { length: 70_000 });
   assertEquals(site.runs.length, 6);
 });
@@ -74,7 +74,7 @@ siteTest("answers that would overflow the socket's buffer together come over TCP
   assertEquals(site.runs.length, 64);
 });
 
-siteTest("only one query waits for a connection that is stuck", async (site, ask) => {
+siteTest("a stuck TCP connection delays only one query", async (site, ask) => {
   await ask("page", { length: 70_000 });
   // TCP takes much longer than the client to retransmit.
   site.network.isCut = (from) => from === site.scheduler.main.host;
