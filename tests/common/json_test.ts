@@ -18,7 +18,7 @@ Deno.test("seeded values survive JSON with the names of their properties, whatev
   }
 });
 
-Deno.test("a name with an escape changes nothing else about parsing", () => {
+Deno.test("fromJson parses an object with an escaped property name like any other", () => {
   assertEquals(fromJson('{"\\n" : 1, "b": 2, "\\u000a": 3}'), { "\n": 3, b: 2 });
   assertThrows(() => fromJson('{"\\n": 1,}'), SyntaxError);
   assertEquals(Object.keys(fromJson(`{"\\t": ${"[".repeat(50_000)}${"]".repeat(50_000)}}`)), ["\t"]);
