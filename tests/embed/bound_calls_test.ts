@@ -8,7 +8,7 @@ import { longTest, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 
 longTest(
-  "a new process does not serve before the switch, and its changed calls wait for it",
+  "a new build does not serve before the version switch, and its changed calls wait for it",
   async () => {
     using directory = temporaryDirectory("paxos-test-");
     const nodes = Object.fromEntries(freePorts(2).map((port, index) => ["AB"[index]!, { host: "127.0.0.1", port }]));

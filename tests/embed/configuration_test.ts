@@ -35,7 +35,7 @@ systemTest("runNode without options keeps its data where the configuration says,
   assertEquals(await countStart(path, {}), "2");
 });
 
-systemTest("a new configuration does not hide the data of a node that ran without one", async () => {
+systemTest("runNode refuses to start empty if a new paxos.json would hide its existing data", async () => {
   using directory = temporaryDirectory("paxos test ");
   const { path } = directory;
   assertEquals(await countStart(path, { stateDir: "state" }), "1");

@@ -17,7 +17,7 @@ const Halting = shopWith({
 });
 
 for (const master of [false, true]) {
-  longTest(`a single node starts once its machine can run calls, or needs a repair (master: ${master})`, async () => {
+  longTest(`a single node starts once its migration allows calls or needs a repair (master: ${master})`, async () => {
     using directory = temporaryDirectory("paxos-test-");
     const nodes = { A: { host: "127.0.0.1", port: 0 } };
     const config = { cluster: "one", nodes, stateDir: directory.path, leaseWindowMs: 200 };

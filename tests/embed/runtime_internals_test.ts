@@ -35,7 +35,7 @@ systemTest("the current runtime passes the self-tests of the runtime internals t
   assertEquals(await warningsWith({}), "");
 });
 
-systemTest("a runtime that cannot leave a context is reported, and calls still see no request", async () => {
+systemTest("a runtime on which a node cannot leave an AsyncLocalStorage context gets a warning", async () => {
   assert((await warningsWith({ leaveAsyncContext: () => () => {} })).includes("AsyncLocalStorage"));
 });
 

@@ -34,7 +34,7 @@ function secondWith(data: MigrationStep) {
 const Second = secondWith(each("counts", (count: number) => 10 * count));
 
 for (const master of [false, true]) {
-  systemTest(`a single node's first command has the newest version and the time (master: ${master})`, async () => {
+  systemTest(`a single node's first command has the newest version and current time (master: ${master})`, async () => {
     const before = Date.now();
     await using node = await runNode({ temporary: true, machine: Second, master });
     const time = await node.client.connect(Second).do("time", null);
