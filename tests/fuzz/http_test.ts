@@ -47,7 +47,7 @@ function routes() {
   return world;
 }
 
-scaledTest("damaged HTTP/1.1 gets the same statuses wherever the reads end, and leaves no claim", async (scale) => {
+scaledTest("damaged HTTP/1.1 gets the same statuses however it is split, and leaks no resources", async (scale) => {
   const { handler, claims } = routes();
   const seen = new Set<string>();
   // Once the input has ended, the admission may refuse an upload as stale. So the comparison does without it.
