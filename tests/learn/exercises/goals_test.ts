@@ -86,7 +86,7 @@ Deno.test("an exercise seed adds other storms reproducibly, before the usual one
   for (const seed of [-1, 0.5, NaN, MAX_SEED + 1]) assertThrows(() => plansOf(seed), RangeError);
 });
 
-Deno.test("promises that are copied unchanged end a run at once, with their own hint", async () => {
+Deno.test("an answer that copies old promises unchanged fails at once, with a specific hint", async () => {
   const answers = await load("skipping", edited(CORRECT.skipping, [[/\{ type: "promise".*\}/, "promises.get(name)"]]));
   for (const goal of EXERCISES[3]!.goals.slice(0, 2)) {
     const { failure } = grade(goal, answers);
@@ -134,7 +134,7 @@ for (const [does, ...edits] of ENUMERATED_MISTAKES) {
 }
 
 longTest(
-  "every enumerated outage happens, and a first master and a successor both meet all pairs",
+  "the enumeration applies every outage and pair of outages to the first master and its successor",
   async () => {
     const Node = compose(WITH_LEASE, await load("lease", CORRECT.lease));
     const found = new Map(BASELINES.map(({ fromMs }) => [fromMs, new Set<string>()]));

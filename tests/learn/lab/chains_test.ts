@@ -119,7 +119,7 @@ Deno.test("the lab names each message as the terminal does", () => {
   for (const name of ["nack", "sync", "snapshot", "asks"]) assert(names.has(name), name);
 });
 
-Deno.test("the chains and the messages name the holder of each lease, and only renewals share a column", () => {
+Deno.test("the lab names the holder of each lease in chains and messages, and merges only renewals", () => {
   const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
   elect(run, "B");
   switchOff(run, "B");

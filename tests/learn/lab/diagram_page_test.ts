@@ -7,7 +7,7 @@ import { STORY } from "./story.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-browserTest("the diagram rewinds the nodes and the code of a lesson, and the buttons stay in place", async (lab) => {
+browserTest("selecting a diagram event rewinds a lesson's nodes and code, without moving the buttons", async (lab) => {
   const page = await lab.open("#lesson-round", [1280, 760]);
   await removePauses(page);
   await settle(page);

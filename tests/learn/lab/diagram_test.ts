@@ -89,7 +89,7 @@ Deno.test("a slow message starts at the event that sent it, and is in flight unt
   assertEquals(slow(), ["lost", "accepts tea"]);
 });
 
-Deno.test("the chart reveals neither a covered node nor messages that the lesson has not explained", () => {
+Deno.test("the chart omits events of hidden nodes, and messages that the lesson has not explained", () => {
   const text = JSON.stringify(chartOfRun(overtaken().moments, {}, ["B"]).events);
   assert(text.includes("accept coffee") && !/B: accepts|chosen|prepare|promise/.test(text), text);
 });
@@ -157,7 +157,7 @@ Deno.test("text wraps at spaces, and ends in an ellipsis if the lines are full",
   assertEquals(wrap("one two three four five six", 70, 2, measure), ["one two", "three fou…"]);
 });
 
-Deno.test("on a phone, a message on each wire and in each direction lies on that wire alone", () => {
+Deno.test("on a phone, each message is drawn on its own link and touches no other", () => {
   const stage = { width: 366, height: 368 };
   const card = { width: 117, height: 118 };
   const size = { width: 107, height: 40 };
@@ -235,7 +235,7 @@ Deno.test("a story's lane shows a pause, also one that began before the story", 
   ]);
 });
 
-Deno.test("a lease spans each lane until it ends for that node, first for the master, even if that is paused", () => {
+Deno.test("the diagram draws a lease until it ends for each node, first for the master, even a paused one", () => {
   const run = new Run({ ...DEFAULT_START, master: true });
   elect(run, "B");
   run.act({ kind: "pause", node: "B" });

@@ -132,7 +132,7 @@ scaledTest("random moves in free play never report a violation while all rules a
   assert(decisions > 2 * seeds, `only ${decisions} decisions were made`);
 });
 
-Deno.test("the renewals of an idle master change no button, and copy no decision", () => {
+Deno.test("an idle master's renewals neither change the buttons nor copy earlier decisions", () => {
   const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
   elect(run, "B");
   decide(run, "B", "tea");
@@ -145,7 +145,7 @@ Deno.test("the renewals of an idle master change no button, and copy no decision
   assert(run.last.decided.length > decided.length && run.last.decided[0] === decided[0]);
 });
 
-Deno.test("the explanation of a learned value names the quorum that the stage shows", () => {
+Deno.test("the explanation of a learned value names the same quorum as the animation", () => {
   for (let seed = 0; seed < 8; seed++) {
     const run = new Run({ ...withStrategy(FREE_PLAY, "MasterLease", true), seed });
     elect(run, "B");

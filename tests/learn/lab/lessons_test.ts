@@ -233,7 +233,7 @@ Deno.test("no lesson names a document, which executables and hosted pages lack",
   assertEquals(JSON.stringify(LESSONS).match(/src\/docs|\.md\b/g), null);
 });
 
-Deno.test("lessons 3 to 5 lead to puzzles that exist, beginning with the rule that the lesson takes away first", () => {
+Deno.test("lessons 3 to 5 link to existing puzzles, first to the one for the rule that they disable first", () => {
   const leading = LESSONS.filter(({ puzzles }) => puzzles !== undefined);
   assertEquals(leading, LESSONS.slice(2, 5));
   for (const { puzzles, steps } of leading) {

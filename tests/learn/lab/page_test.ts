@@ -179,7 +179,7 @@ browserTest("starting a puzzle again during a playback shows the new board", asy
   assertEquals(await page.locator(".card").allTextContents(), cards);
 });
 
-browserTest("a card shows a promise for the next instance beside the learned value", async ({ open }) => {
+browserTest("a node's card shows its promise for the next instance beside the learned value", async ({ open }) => {
   const page = await open("#lesson-chain");
   const promises = () => page.locator(".card .promised").allTextContents();
   await removePauses(page);

@@ -22,7 +22,7 @@ PUZZLES.forEach(({ missing, before, attack }, index) => {
   });
 });
 
-longTest("with all rules on, no position of the board has a disagreement, so each attack fails", () => {
+longTest("with all rules enabled, no reachable puzzle position has a disagreement, and every attack fails", () => {
   const board = new Board({ missing: null, before: "" });
   board.distances.search();
   assertEquals(board.distances.from(board.position), null);
