@@ -103,7 +103,7 @@ supervisedTest("a query that ends the process is refused after two crashes, unti
   assertStringIncludes(await supervisor.run("get", "--key", '["help"]'), "fixed");
 });
 
-supervisedTest("a repeating timer with endless promises is refused, and other timers run", async (supervisor) => {
+supervisedTest("a repeating timer with endless promise chains is refused, and others run", async (supervisor) => {
   await supervisor.run("propose", '["tick",0]');
   await supervisor.logged("a call of the command tick is refused");
   await supervisor.run("propose", '["note","last"]');

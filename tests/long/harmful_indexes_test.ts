@@ -125,7 +125,7 @@ const HARMS = [
 ];
 
 for (const { what, code, cause, deaths } of HARMS) {
-  longTest(`a function that ${what} on one item halts only its index, until the item is repaired`, async () => {
+  longTest(`an index function that ${what} on one item halts only its index, until a repair`, async () => {
     await using board = await Board.start("return [rank];");
     assertEquals(await board.fill(ITEMS), undefined);
     await board.deploy(`if (rank === ${BAD_RANK}) ${code}; return [rank];`);

@@ -89,7 +89,7 @@ function faintTexts(page: Page): Promise<string[]> {
   });
 }
 
-browserTest("the band of a majority disappears once another master is elected", async ({ open }) => {
+browserTest("the highlight of a master's majority disappears once another master is elected", async ({ open }) => {
   const page = await open("#lesson-leases", LAPTOP);
   await removePauses(page);
   const bandsAt = new Map<string, number>();

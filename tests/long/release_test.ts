@@ -63,11 +63,11 @@ systemTest("the compile and release tasks build a complete executable", async (t
   await output(Deno.execPath(), ["task", "compile"], env, source);
   const executable = readExecutable(`${source}/dist/paxos`);
 
-  await t.step("it does not use the code cache in the shared temp folder", () => {
+  await t.step("the executable does not use the code cache in the shared temp folder", () => {
     assertEquals(executable.metadata.code_cache_key, null);
   });
 
-  await t.step("its heap holds the largest quota of two-byte text, and is collected early", () => {
+  await t.step("the executable's heap holds the largest quota of two-byte text, and starts small", () => {
     const flags = executable.metadata.v8_flags.join();
     const megabytes = (name: string) => Number(new RegExp(`--${name}-old-space-size=(\\d+)`).exec(flags)?.[1]);
     const full = { liveBytes: 2 * MAX_QUOTA_BYTES + 300 * MAX_KEYS, weight: MAX_QUOTA_BYTES };
@@ -75,7 +75,7 @@ systemTest("the compile and release tasks build a complete executable", async (t
     assert(megabytes("initial") <= 32, flags);
   });
 
-  await t.step("it embeds every entry point, the bundle, the workers, the pages and js-yaml, and no more", async () => {
+  await t.step("the executable embeds only the entry points, bundle, workers, pages and js-yaml", async () => {
     const imported = new Set<string>();
     for (const entry of Object.values(deno.exports)) {
       assert(executable.files.has(entry.replace("./", "")), entry);
@@ -103,11 +103,11 @@ systemTest("the compile and release tasks build a complete executable", async (t
   });
 
   const standIn = installStandIn(executable, `${folder}/unpacked`);
-  await t.step("its files pass the smoke test under its permissions", async () => {
+  await t.step("the executable's files pass the smoke test under its permissions", async () => {
     await output("bash", [SMOKE, standIn], registry.env, folder);
   });
 
-  await t.step("it prints its version and commit, and the checkout is unchanged", async () => {
+  await t.step("the executable prints its version and commit, and the checkout is unchanged", async () => {
     const commit = (await git("rev-parse", "--short", "HEAD")).trim();
     const printed = await output(standIn, ["--version"], registry.env, folder);
     assertStringIncludes(printed, `paxos ${deno.version} (commit ${commit}, `);
