@@ -31,7 +31,7 @@ const Shop = machine({
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`every node counts a command once, and each run counts where it ran, ${mode}`, () => {
+  Deno.test(`every node counts a command once, and only the node that ran it counts the run, ${mode}`, () => {
     const cluster = new MachineCluster(Shop, { nodeClass });
     const activities = () => cluster.nodes.map((node) => activityOf(node, () => true)!);
     runs = 0;

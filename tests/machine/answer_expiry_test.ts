@@ -9,7 +9,7 @@ import { till } from "./till.ts";
 const add = (name: string, idempotencyKey: string) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
 const count = ({ nodes }: MachineCluster, prefix: string) => [...nodes[0]!.state.store.rows.withPrefix(prefix)].length;
 
-Deno.test("followers leave the expiry of answers to the leader, unless that is down", () => {
+Deno.test("followers leave the expiry of idempotent answers to the leader, unless it is down", () => {
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 1000 }));
   for (let n = 0; n < 15; n++) {
     cluster.submit(add("a", `k${n}`), 2);
@@ -20,7 +20,7 @@ Deno.test("followers leave the expiry of answers to the leader, unless that is d
   assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, 10_000));
 });
 
-Deno.test("answers expire while a migration waits for their space", () => {
+Deno.test("idempotent answers expire while a migration waits for the space that they use", () => {
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 10_000 }));
   cluster.write(add("long", "k"));
   cluster.write({ value: null, steps: [], quota: cluster.node("A").state.store.bytes });
@@ -31,7 +31,7 @@ Deno.test("answers expire while a migration waits for their space", () => {
   assert(cluster.runUntil(() => count(cluster, "_machine/notes/") === 1, 30_000));
 });
 
-Deno.test("a backlog of expired answers takes turns with the timers", () => {
+Deno.test("expiring a backlog of idempotent answers does not starve timers", () => {
   const cluster = new MachineCluster(till());
   const time = String(START_MS).padStart(TIME_DIGITS, "0");
   const keys = Array.from({ length: 1600 }, (_, n) => `${IDEMPOTENCY_PREFIX}e/${time}//${String(n).padEnd(90, "-")}`);

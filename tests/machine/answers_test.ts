@@ -68,7 +68,7 @@ function query(cluster: MachineCluster, call: unknown[], node = "A"): unknown[] 
   return failureOf(send(cluster, node, { operation: "get", key: JSON.stringify(call), local: false }), judgeValue);
 }
 
-Deno.test("a machine gives each failure its kind, and a retry at any node the same data", () => {
+Deno.test("each failure of a call has the right error kind, and a retry at any node gets the same data", () => {
   const cluster = new MachineCluster(Shop);
   cluster.crash("C");
   assertEquals(command(cluster, ["refuse", LONGEST], "A", "same"), ["refusal", LONGEST]);
@@ -103,7 +103,7 @@ Deno.test("misusing a collection or a timer is a bug, and a timer's Refusal leav
   assert(!JSON.stringify(cluster.node("A").state.save()).includes("confidential"));
 });
 
-Deno.test("sessions drop the data of the oldest refusals instead of filling their table", () => {
+Deno.test("the session table drops the data of its oldest cached refusals instead of filling up", () => {
   const cluster = new MachineCluster(Shop);
   const { state } = cluster.node("A");
   const restored = cluster.node("B").state;
@@ -129,7 +129,7 @@ Deno.test("sessions drop the data of the oldest refusals instead of filling thei
   assertEquals([newest.data, oldest.data, oldest.text], [JSON.stringify(LONGEST), undefined, "taken"]);
 });
 
-Deno.test("a failure that the machine has not thrown gets its kind from its code, or else from its cause", () => {
+Deno.test("a failure not thrown by the machine gets its error kind from its code, or else from its cause", () => {
   const cases: [kind: string, cause: string, code?: string][] = [
     ["unavailable", "refused", "restoring"],
     ["unavailable", "no_room", "values_full"],

@@ -43,7 +43,7 @@ function guardAgainst(fatal: RegExp) {
   return { callGuard, started };
 }
 
-Deno.test("a fatal command, timer or query is refused without running, and the status says so", () => {
+Deno.test("a command, timer or query that has crashed the node is refused, and the status reports it", () => {
   const { callGuard, started } = guardAgainst(/"(add|keys)","bad"/);
   const cluster = new MachineCluster(Notes, {}, { callGuard });
   started.length = 0;
@@ -60,7 +60,7 @@ Deno.test("a fatal command, timer or query is refused without running, and the s
   assertEquals(cluster.node("A").execution.health.status(null).refusals?.map(({ code }) => code), ["fatal_call"]);
 });
 
-Deno.test("no call starts during a trial, and the timers of a suspended name wait", () => {
+Deno.test("no call starts while one suspected of a crash is retried, and timers of a suspended command wait", () => {
   const { callGuard, started } = guardAgainst(/never/);
   const cluster = new MachineCluster(Notes, {}, { callGuard });
   started.length = 0;
@@ -75,7 +75,7 @@ Deno.test("no call starts during a trial, and the timers of a suspended name wai
   assertEquals(cluster.everywhere("keys"), ["a"]);
 });
 
-Deno.test("a fatal migration fails the switch, and runs once the refusal is lifted", () => {
+Deno.test("a migration that has crashed the node blocks the new version until its refusal is lifted", () => {
   const cluster = new MachineCluster(Notes);
   cluster.Machine = machine({ ...NOTES, versions: { 2: { data: () => {}, calls: {} } } });
   cluster.restart(["A", "B"], { callGuard: guardAgainst(/migrat/).callGuard });
@@ -87,7 +87,7 @@ Deno.test("a fatal migration fails the switch, and runs once the refusal is lift
   assertEquals([cluster.node("B").state.dataVersion!.version, started[0]], [2, 'command [".migrate",2]']);
 });
 
-Deno.test("a node without peers proposes nothing until a trial has ended", () => {
+Deno.test("a single node proposes nothing while a call suspected of a crash is being retried", () => {
   const { callGuard } = guardAgainst(/never/);
   const cluster = new VirtualCluster({ nodes: ["A"], founded: false });
   cluster.crash("A");

@@ -113,7 +113,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     assertEquals(cluster.everywhere("count"), 11);
   });
 
-  Deno.test(`calls are unavailable once the last fitting node has crashed, and keys work, ${mode}`, () => {
+  Deno.test(`calls fail once the last compatible node crashes, but plain writes work, ${mode}`, () => {
     const cluster = new Deployment(Second, options);
     cluster.deploy(First, "A", "B");
     cluster.expect("ok");
@@ -123,7 +123,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     assertEquals(cluster.nodes.flatMap((node) => node.execution.refusals.list()), []);
   });
 
-  Deno.test(`the old build serves after a failed switch, and the lease comes to rest, ${mode}`, () => {
+  Deno.test(`the old build serves after a failed migration, and the lease stops moving, ${mode}`, () => {
     const cluster = new Deployment(First, options);
     const [first, second] = cluster.order;
     cluster.deploy(Failing, first, second);
@@ -136,7 +136,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     assertEquals(cluster.node(first).state.dataVersion!.version, 2);
   });
 
-  Deno.test(`a call or timer that only a distant member has runs there, beside plain writes, ${mode}`, () => {
+  Deno.test(`a command or timer that only a distant member's build has runs on that member, ${mode}`, () => {
     const cluster = new Deployment(First, options);
     const [first, , last] = cluster.order;
     cluster.delayMs = (from, to) => from === first || to === first ? 30 : 5;
@@ -148,7 +148,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     assert(cluster.writeUntil(last, () => queryState(cluster.node(last).state, '["count"]') === "4"));
   });
 
-  Deno.test(`the version switches while the old node leads under load, ${mode}`, () => {
+  Deno.test(`a new version takes effect while a node with the old build leads under load, ${mode}`, () => {
     const cluster = new Deployment(First, { ...options, latencyMs: 5 });
     const [first, second, last] = cluster.order;
     cluster.deploy(Second, first);
@@ -158,7 +158,7 @@ for (const [mode, options] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("the pause before the lease moves for a failed switch doubles", () => {
+Deno.test("the master lease moves at doubling intervals to retry a failed migration", () => {
   const cluster = new Deployment(First, { nodeClass: MasterNode });
   cluster.deploy(Failing, ...cluster.order.slice(0, 2));
   const minutes = [1, 2, 3, 4, 5, 6, 7, 8].filter(() => {
@@ -169,7 +169,7 @@ Deno.test("the pause before the lease moves for a failed switch doubles", () => 
   assertEquals(minutes, [2, 4, 8]);
 });
 
-Deno.test("other source text is a notice, but only on the same runtime", () => {
+Deno.test("nodes with different source text get a notice, but only if they use the same runtime", () => {
   const cluster = new Deployment(First);
   const notices = () =>
     cluster.nodes.flatMap(({ execution: { health } }) => health.status(null).refusals ?? []).map(({ code }) => code);

@@ -10,7 +10,7 @@ function unbind(text: string) {
   return [unbound, binding];
 }
 
-Deno.test("a call has the binding that bind was given, and takes no argument for a binding", () => {
+Deno.test("unbind returns the versions given to bind, and never mistakes an argument for a version suffix", () => {
   const random = new Random(1);
   for (let turn = 0; turn < 3000; turn++) {
     const text = Array.from({ length: random.below(30) }, () => random.pick(PIECES)).join("");
@@ -22,12 +22,12 @@ Deno.test("a call has the binding that bind was given, and takes no argument for
   }
 });
 
-Deno.test("a binding names a range only if the call is older than its version", () => {
+Deno.test("bind appends a version range only if the call is unchanged since an earlier version", () => {
   assertEquals(bind('["add",1]', { since: 3, version: 3 }), '["add",1]@3');
   assertEquals(bind('["add",1]', { since: 2, version: 3 }), '["add",1]@2-3');
 });
 
-Deno.test("a malformed suffix stays part of the call", () => {
+Deno.test("unbind leaves a malformed version suffix in the call's text", () => {
   const suffixes = ["", "0", "01", "-1", "1-", "0-1", "1-2-3", "1.5", "1e3", " 1", "1\n", "1@2", "9".repeat(17)];
   for (const text of [...suffixes.map((suffix) => `["add"]@${suffix}`), "add@1", ""]) {
     assertEquals(unbind(text), [text, null]);
@@ -39,7 +39,7 @@ Deno.test("errors and metrics name a bound call without its argument", () => {
   assertEquals(new Call("command", '[["add","private"],["take"]]@2').names, ["add", "take"]);
 });
 
-Deno.test("a call has the name and form that parsing all of its text would give", () => {
+Deno.test("Call finds the same name, argument and form as a full JSON parse", () => {
   const random = new Random(2);
   const space = () => random.pick(["", "", " ", "\n\t"]);
   for (let turn = 0; turn < 3000; turn++) {
@@ -54,7 +54,7 @@ Deno.test("a call has the name and form that parsing all of its text would give"
   }
 });
 
-Deno.test("any text makes a call with at least one name", () => {
+Deno.test("Call has at least one name for any text", () => {
   const random = new Random(3);
   const pieces = [...PIECES, '["', '"]', ",", "[]", "null", '{"toString":1}', "\\u12"];
   for (let turn = 0; turn < 10_000; turn++) {
@@ -82,7 +82,7 @@ Deno.test("only the last parsed call keeps its argument in memory", () => {
   assert(first.argument !== argument);
 });
 
-Deno.test("the command line continues only the built-in calls that have pages", () => {
+Deno.test("nextPageCall continues only the built-in calls that are paged", () => {
   const next = (kind: "query" | "command", name: string) =>
     nextPageCall(kind, JSON.stringify([name, { state: "all" }]), '{"after":"k"}');
   assertEquals(next("command", ".timers.cancel"), '[".timers.cancel",{"state":"all","after":"k"}]');

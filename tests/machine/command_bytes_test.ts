@@ -17,7 +17,7 @@ const Machine = machine({
 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`a token is charged what its commands added and nobody deleted, across restarts, ${mode}`, () => {
+  Deno.test(`a token is charged for the bytes that its commands added, until deleted, across restarts, ${mode}`, () => {
     const cluster = new MachineCluster(Machine, { nodeClass });
     let count = 0;
     const call = (token: string, name: string, id: number): void => {
@@ -46,7 +46,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a leak into two collections is noticed although all shares are taken", () => {
+Deno.test("a token that leaks into two collections is identified even if the usage table is full", () => {
   const store = new Store();
   store.commandBytes = Array.from({ length: 64 }, (_, index) => ["jobs", `t${index}`, 5000 + index]);
   const writes = ["jobs", "logs"].map((name) => [`_machine/${name}/1`, "x".repeat(1000)] as const);

@@ -43,7 +43,7 @@ for (const [kind, keyOf] of Object.entries(KINDS)) {
   }
 }
 
-Deno.test("a cursor only narrows a range, and after still skips the longer keys", () => {
+Deno.test("a cursor only narrows a scan's range, and `after` also skips keys that extend its key", () => {
   const files = new Files();
   for (const path of ["a", "b", "b/x", "c"]) files.do("add", [path.split("/"), path]);
   const paths = (range: Range<Key>) => files.ask("collection", range).map(([, path]) => path);

@@ -12,7 +12,7 @@ const fail = (): never => {
   throw new Error("cannot charge", { cause: new AggregateError([new Error("card expired")]) });
 };
 
-Deno.test("an action's error gives the reason wherever it is", () => {
+Deno.test("an action's stored error includes the reasons from nested causes and aggregate errors", () => {
   const refused = ["::1", "127.0.0.1"].map((host) => new Error(`connect ECONNREFUSED ${host}`));
   const cyclic = new Error("outer");
   cyclic.cause = new Error("inner", { cause: cyclic });
@@ -78,6 +78,6 @@ Deno.test("a failed migration is reported with the causes of its error, once eac
   assertEquals(line.split("card expired").length, 2);
 });
 
-systemTest("a file name that is too long is a bug, whose message with the path stays in the log", () => {
+systemTest("an error for an overlong file name counts as a bug of the machine, not as a refusal", () => {
   assertEquals(refusalOf(assertThrows(() => Deno.readFileSync("x".repeat(300)), Error)).code, "machine_failed");
 });

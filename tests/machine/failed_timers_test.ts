@@ -111,7 +111,7 @@ Deno.test("failed timers are never dropped: they wait in a full store, which can
   assertEquals(counts(), [5, 0]);
 });
 
-Deno.test("failed timers leave the reserve of a full store to commands", () => {
+Deno.test("failed timers do not use the reserve that a full store keeps for commands", () => {
   const cluster = new MachineCluster(Mail);
   cluster.command("repair");
   plan(cluster, 300, 10_000, "fail");

@@ -36,7 +36,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("only results and deliberate refusals are kept, and refusals share an entry", () => {
+Deno.test("an idempotency key stores results and Refusals but not bugs, and refusals are batched", () => {
   const cluster = new MachineCluster(till());
   assertEquals(cluster.write(add("faulty")).code, "machine_failed");
   assertEquals(cluster.write({ value: '["missing"]', idempotencyKey: "k" }).outcome, "not_chosen");
@@ -46,7 +46,7 @@ Deno.test("only results and deliberate refusals are kept, and refusals share an 
   assert(new Set(calls.map(({ outcome }) => outcome!.instanceNumber)).size <= 2);
 });
 
-Deno.test("a repeat may spell its JSON differently, but must have the same values", () => {
+Deno.test("a repeat with an idempotency key may format its JSON differently, but not change values", () => {
   const cluster = new MachineCluster(till());
   const send = (argument: string) => cluster.write({ value: `["tick",${argument}]`, idempotencyKey: "k" });
   const first = send('{"a":[1,2],"b":{"c":"é","d":null}}');
@@ -57,7 +57,7 @@ Deno.test("a repeat may spell its JSON differently, but must have the same value
   }
 });
 
-Deno.test("a full share refuses new keys and is reported, but serves repeats and other tokens", () => {
+Deno.test("a token out of space for idempotency keys gets new ones refused, but not repeats or other tokens", () => {
   const cluster = new MachineCluster(till());
   cluster.write({ value: null, steps: [], quota: 8000 });
   const outcomes = Array.from({ length: 20 }, (_, n) => cluster.write(add("a", `k${n}`)));
@@ -70,7 +70,7 @@ Deno.test("a full share refuses new keys and is reported, but serves repeats and
   assertEquals(cluster.everywhere("counts"), { a: outcomes.filter(({ code }) => code === undefined).length, b: 1 });
 });
 
-Deno.test("a full store gives no answer that it cannot keep, and can be emptied with keys", () => {
+Deno.test("a full store refuses idempotent calls whose answer does not fit, but not those that free space", () => {
   const cluster = new MachineCluster(till());
   cluster.write(add("a"));
   for (let id = 0; id < 5; id++) cluster.command("note", id);
@@ -116,11 +116,11 @@ function storm(seed: number): void {
   }
 }
 
-scaledTest("under faults, each key has one answer and takes effect once (C15)", (scale) => {
+scaledTest("under faults, each idempotency key gets one answer and takes effect once (C15)", (scale) => {
   for (let seed = 0; seed < scale(2, 50); seed++) storm(seed);
 });
 
-Deno.test("the storm of repeats catches a proposer that overlooks the answers of its own entry", () => {
+Deno.test("the idempotency storm detects a proposer that misses a repeated key within one entry", () => {
   const { screen } = KeptAnswers.prototype;
   const admittedBy = new Map<string | undefined, KeptAnswers>();
   KeptAnswers.prototype.screen = function (update) {
@@ -156,7 +156,7 @@ systemTest("do and ask take the options of a call, and refuse unknown ones", asy
   assertEquals(await connection.ask("counts", undefined, { timeoutMs: 15_000 }), { a: 3 });
 });
 
-Deno.test("a key is refused as the argument of a command that declares none", () => {
+Deno.test("an idempotencyKey passed as the argument of a command that takes none is refused", () => {
   const commands = { bump() {}, find: (_: unknown, argument: unknown) => argument };
   const call = (name: string) => ({ value: JSON.stringify([name, { idempotencyKey: "k", timeoutMs: 1 }]) });
   const cluster = new MachineCluster(till({ commands, idempotencyTtlMs: TTL_MS }));
@@ -165,7 +165,7 @@ Deno.test("a key is refused as the argument of a command that declares none", ()
   assertEquals(cluster.write(call("find")).outcome, "chosen");
 });
 
-Deno.test("a key tells apart whole numbers that parse alike, however they are spelled", () => {
+Deno.test("an idempotency key distinguishes large integers that parse to the same number, in any notation", () => {
   const cluster = new MachineCluster(till());
   const send = (argument: string) => cluster.write({ value: `["tick",${argument}]`, idempotencyKey: "k" });
   const first = send('{"a":9007199254740992,"b":-1e21}');
@@ -175,7 +175,7 @@ Deno.test("a key tells apart whole numbers that parse alike, however they are sp
   assertEquals(send('{"a":9007199254740992,"b":-1000000000000000000001}').code, "key_reused");
 });
 
-Deno.test("a kept answer without a hash of the exact digits matches every number that parses alike", () => {
+Deno.test("a stored answer without a hash of the exact digits matches every number that parses the same", () => {
   const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
   const rows = { get: (key: string) => [key, kept] } as never;
   const answers = new KeptAnswers(rows, 1_000_000, () => TTL_MS, programOf(new (till())())!);

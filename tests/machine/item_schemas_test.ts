@@ -61,7 +61,7 @@ Deno.test("set keeps the fields that the schema does not know, and needs no opti
   assertEquals(service.ask("all"), [["a", { name: "Acme", plan: "gold" }]]);
 });
 
-Deno.test("a default or a transformation does not hide a misfit", () => {
+Deno.test("an item is refused if it fits the schema only after a default or a transformation", () => {
   const Taxed = object({ tax: withDefault(number, 0) });
   assertEquals(misfitOf(Taxed, {}), "tax is missing, and a schema's default is never applied");
   billing(Taxed).do("put", ["a", { tax: 0 }]);
@@ -72,7 +72,7 @@ Deno.test("a default or a transformation does not hide a misfit", () => {
   }
 });
 
-Deno.test("the redacted text of a misfit has neither the schema's message nor the keys of a record", () => {
+Deno.test("a redacted schema error contains neither the schema's message nor the keys of a record", () => {
   const issues = [{ message: "received hunter2", path: ["seats", "ann"] }];
   const error = assertThrows(() => billing(schema(() => ({ issues }))).do("put", ["a", { seats: { ann: 1 } }]), Error);
   assertMatch(error.message, /seats\.ann is invalid \(received hunter2\)/);
@@ -87,7 +87,7 @@ Deno.test("set refuses an async schema, without an unhandled rejection", () => {
   assertThrows(() => service.do("put", ["a", 1]), Error, "a collection's schema returned a promise");
 });
 
-Deno.test("a stored misfit can be read, corrected and deleted", () => {
+Deno.test("a stored item that violates the schema can be read, corrected and deleted", () => {
   const old = billing(object({ name: text }));
   for (const id of ["a", "b"]) old.do("put", [id, { name: id }]);
   const service = takeOver(billing(Org), old);
@@ -104,7 +104,7 @@ Deno.test("a repair must fit the schema", () => {
   assertEquals(service.ask("all"), [["a", ACME]]);
 });
 
-Deno.test("an each whose result does not fit halts, and in its first page changes nothing", () => {
+Deno.test("an each() whose result violates the schema fails, and changes nothing if that is in its first page", () => {
   const service = billing(Org, each("orgs", ({ name }: typeof ACME) => ({ name, tax: name === "b" ? "0" : 0 })));
   const error = assertThrows(() => migrate(service, oldData({ name: "a" }, { name: "b" })), Error, "tax is invalid");
   assertStringIncludes(error.message, "the migration of _machine/orgs/o1 has failed");
@@ -115,12 +115,12 @@ Deno.test("an each whose result does not fit halts, and in its first page change
   ]);
 });
 
-Deno.test("only the result of a collection's last step must fit", () => {
+Deno.test("only the result of a collection's last migration step must fit the schema", () => {
   const steps = [each("orgs", (name: string) => ({ name })), each("orgs", (org: object) => ({ ...org, tax: 19 }))];
   assertEquals(migrate(billing(Org, steps), oldData("Acme")).ask("all"), [["o0", ACME]]);
 });
 
-Deno.test("a walk reads and writes items that only a later step fits to the schema", () => {
+Deno.test("a walk() may read and write items that fit the schema only after a later step", () => {
   const steps = [
     walk("orgs", ({ orgs, archive }, [id, name]: [string, string]) => {
       orgs!.set(id, { name });

@@ -7,7 +7,7 @@ const PARTS = ["", "a", "a b", "a, b", "7", "007", "-", '"', "[1]", "!", "\n", "
 const matches = (search: string, key: unknown) =>
   prefixesFor(search).filter((prefix) => encodeKey(key).startsWith(prefix)).length;
 
-Deno.test("different keys are shown differently, and each is found once by what is shown", () => {
+Deno.test("different keys have different display texts, and searching for each text finds its key once", () => {
   const keys = [...PARTS, ...PARTS.map((part) => [part]), ...PARTS.flatMap((a) => PARTS.map((b) => [a, b]))];
   const texts = keys.map((key) => keyText(encodeKey(key)));
   assertEquals(new Set(texts).size, keys.length);
@@ -36,7 +36,7 @@ Deno.test("a search finds keys by their start, whether their parts are text or n
   for (const [search, key] of missed) assertEquals(matches(search, key), 0, search);
 });
 
-Deno.test("any text gives a few prefixes", () => {
+Deno.test("prefixesFor returns between 1 and 10 prefixes for any search text", () => {
   const random = new Random(1);
   for (let round = 0; round < 3000; round++) {
     const text = Array.from({ length: random.below(30) }, () => random.pick([...'[]",,11-. a\\', "null", "{}"])).join(

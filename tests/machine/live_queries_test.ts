@@ -74,11 +74,11 @@ function storm(seed: number): void {
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
-sampledTest("every live query ends at the answer of a fresh one, despite partitions and restarts", (scale) => {
+sampledTest("every live query converges to a fresh query's answer, despite partitions and restarts", (scale) => {
   scale(SEEDS.slice(0, 2), SEEDS).forEach(storm);
 });
 
-Deno.test("that property fails if a node misses the ranges that were empty", () => {
+Deno.test("the live query storm detects a node that does not track reads of empty ranges", () => {
   const { scan } = Workspace.prototype;
   Workspace.prototype.scan = function (...args) {
     const items = scan.apply(this, args);
@@ -125,7 +125,7 @@ Deno.test("the time of a live query does not go back to the last write when a no
   assertEquals(values(), values().toSorted((a, b) => a - b));
 });
 
-Deno.test("a live query ends at the code of the remaining nodes", () => {
+Deno.test("a live query returns to the old build's answer when the only upgraded node crashes", () => {
   const cluster = new MachineCluster(Hall);
   const { values } = watch(cluster, "votes");
   cluster.Machine = machine({ ...HALL, queries: { ...HALL.queries, votes: () => "new" } });

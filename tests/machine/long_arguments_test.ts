@@ -77,7 +77,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   }
 }
 
-Deno.test("a command is cut only if it has over 4,000 characters", () => {
+Deno.test("a command's text is truncated in the log entry only if it has over 4,000 characters", () => {
   const cluster = new MachineCluster(Cutting);
   for (const length of [4000, 4001]) {
     const value = add("x".repeat(length - add("").length));
@@ -86,7 +86,7 @@ Deno.test("a command is cut only if it has over 4,000 characters", () => {
   }
 });
 
-Deno.test("an unknown command, a repair, a timer and a plain write are never cut", () => {
+Deno.test("log entries never truncate an unknown command, a repair, a timer or a plain write", () => {
   const cluster = new MachineCluster(Cutting);
   assertEquals(cluster.command("absent", LONG).code, "unknown_name");
   assertEquals(lastChosen(cluster), JSON.stringify(["absent", LONG]));

@@ -102,7 +102,7 @@ function play(random: Random, seen: Set<string>) {
 }
 
 sampledTest(
-  "calls see each item converted exactly once and complete indexes, whenever pages and deploys happen",
+  "calls see complete indexes and each item converted once, for any timing of pages and deploys",
   (scale) => {
     const seen = new Set<string>();
     for (let seed = 1; seed <= scale(6, 40); seed++) play(new Random(seed), seen);

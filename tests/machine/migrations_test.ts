@@ -50,7 +50,7 @@ Deno.test("functions, walk and eachTimer run in order, and timers wait for them"
   assertEquals(shop.ask("all"), [0, 499_525]);
 });
 
-Deno.test("a mistake in a step or an index is named", () => {
+Deno.test("an invalid migration step or index name throws an error that names the mistake", () => {
   const mistakes: [string, unknown][] = [
     ["is invalid", null],
     ['needs the collection "order"', each("order", (order) => order)],
@@ -127,7 +127,7 @@ function words(step?: MigrationStep) {
   return new Machine();
 }
 
-Deno.test("during a conversion, a call reads as much as before, and a key too long for its marker waits", () => {
+Deno.test("a running migration keeps the read limit, and refuses a key too long to mark as converted", () => {
   const next = words(each("words", (word) => `${word}!`));
   const keys = [...Array.from({ length: 45_000 }, (_, id) => `${id}`), "z"];
   const items = { words: keys.map((key) => [key, "abc"] as const) };

@@ -21,7 +21,7 @@ Deno.test("machine has version 1, a time limit and idempotency keys by default",
   assertEquals([timeLimitMs, idempotencyTtlMs], [5, 2000]);
 });
 
-Deno.test("the last of the versions is the machine's, and the oldest may be deleted", () => {
+Deno.test("a machine's version is the highest in `versions`, and the oldest entries may be deleted", () => {
   const Shop = create({ versions: { 4: { calls: {} }, 3: { data: each("orders", (n: number) => n + 1), calls: {} } } });
   assertEquals(Shop.definition.version, 4);
   const shop = migrate(new Shop(), { version: 2, items: { orders: [[1, 1]] } });
@@ -58,7 +58,7 @@ Deno.test("machine refuses a command with four parameters, also inside withSchem
   }
 });
 
-Deno.test("machine refuses a collection, action, command or query that is something else", () => {
+Deno.test("machine refuses a collection, action, command or query of the wrong type", () => {
   for (const orders of [undefined, collection, text]) assertRefused({ collections: { orders } }, "not a collection");
   for (const mail of [undefined, action, () => {}]) assertRefused({ actions: { mail } }, "mail is not an action");
   assertRefused({ commands: { buy: undefined } }, "the command buy is not a function");

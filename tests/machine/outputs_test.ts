@@ -41,7 +41,7 @@ const DICE = machineOptions({
 const Dice = machine(DICE);
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`random commands run once, and all nodes store what was answered, ${mode}`, () => {
+  Deno.test(`commands that use random numbers run once, and all nodes store the result, ${mode}`, () => {
     const cluster = new MachineCluster(Dice, { nodeClass });
     const keys = Array.from({ length: 30 }, (_, index) => `${index % 4 === 1 ? "bad" : "die"}${index}`);
     runs = 0;
@@ -57,7 +57,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a vote keeps its output through a takeover and through a recovery", () => {
+Deno.test("an accepted command's output survives a takeover and a recovery without running again", () => {
   const cluster = new MachineCluster(Dice);
   cluster.isLost = (_from, to, { type }) => type === "accepted" || (type === "accept" && to === "C");
   runs = 0;
@@ -76,7 +76,7 @@ Deno.test("a vote keeps its output through a takeover and through a recovery", (
   assertEquals([cluster.everywhere("all"), runs], [recovered.ask("all"), 1]);
 });
 
-Deno.test("commands that have read writes which the store refuses stay pending, and run again (C11)", () => {
+Deno.test("a command that has read an earlier command's refused writes runs again (C11)", () => {
   const cluster = new MachineCluster(Dice);
   assertEquals(cluster.write({ value: null, steps: [], quota: 2000 }).outcome, "chosen");
   const calls = [
@@ -136,7 +136,7 @@ Deno.test("on a slow link, the writes of a command are sent once although anothe
   assert(Math.max(...links.sent.values()) < 450_000);
 });
 
-Deno.test("a node writes again if a large accept stops arriving", () => {
+Deno.test("another node can write soon after a proposer crashes while sending a large accept", () => {
   const cluster = new MachineCluster(Dice, { hasFlowControl: () => true, latencyMs: 5 });
   cluster.propose("A", '["fill",{"sizes":[1000000]}]');
   cluster.run(18);

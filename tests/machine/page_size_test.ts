@@ -20,7 +20,7 @@ Deno.test("a page of a migration leaves space for the largest item, whatever its
   }
 });
 
-Deno.test("a page grows only as far as the link allows", () => {
+Deno.test("a migration page grows only as far as the bandwidth allows", () => {
   const [least, slow, fast] = [0, 30_000, 1_000_000].map((bytes) => fullPage("a".repeat(100), bytes).length);
   assert(slow === least, `${slow} items instead of ${least}`);
   assert(fast! > 2 * least!, `${fast} items`);

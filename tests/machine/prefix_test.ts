@@ -29,7 +29,7 @@ Deno.test("a prefix of undefined or null is a bug in scan and count, of a collec
   }
 });
 
-Deno.test("a key in the place of a range is a bug", () => {
+Deno.test("scan and count throw if they are given a key instead of a range", () => {
   for (const read of readersOf(shopWith())) {
     for (const range of [null, 7, "", []]) assertThrows(() => read(range), Error, "is not a range");
   }

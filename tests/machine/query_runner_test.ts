@@ -103,7 +103,7 @@ function answersTo(cluster: VirtualCluster, keys: readonly string[], local = tru
 
 for (const mode of ["without a master", "with a master"] as const) {
   for (const [kind, local] of Object.entries({ linearizable: false, local: true })) {
-    Deno.test(`${kind} queries that arrive together share a timeout and an announcement, ${mode}`, () => {
+    Deno.test(`${kind} queries that arrive together share one timeout and one crash marker, ${mode}`, () => {
       const { cluster, guard, turns } = start(MachineCluster, mode);
       assertEquals(answersTo(cluster, [echo(0), echo(1), echo(0), echo(2)], local), [0, 1, 0, 2]);
       assertEquals(turns, [[0, 1, 2]]);
@@ -112,7 +112,7 @@ for (const mode of ["without a master", "with a master"] as const) {
   }
 }
 
-Deno.test("live queries that are due together share a turn, and each keeps its own reads", () => {
+Deno.test("live queries that are due together run in one batch, and each tracks its own reads", () => {
   const { cluster, guard, turns } = start();
   const watchers = range(3).map((id) => watch(cluster, "echo", [id, 0]));
   for (const by of [10, 20]) {
@@ -125,14 +125,14 @@ Deno.test("live queries that are due together share a turn, and each keeps its o
   watchers.forEach(({ values }, id) => assertEquals(values(), [id, id + 10, id + 20]));
 });
 
-Deno.test("more than 64 quick queries take several turns, without a pause", () => {
+Deno.test("more than 64 quick queries run in several batches, without a pause", () => {
   const { cluster, guard, turns } = start();
   assertEquals(askTogether(cluster, range(130).map((id) => echo(id))), range(130));
   assertEquals(turns.map(({ length }) => length), [64, 64, 2]);
   assertEquals(guard.announced.map(({ calls }) => calls.length), [64, 64, 2]);
 });
 
-Deno.test("an endless query in the middle of a turn is the only one that is refused, and does not run again", () => {
+Deno.test("an endless query in a batch is the only one refused, and does not run again", () => {
   const { cluster, turns } = start(InterruptingCluster);
   const keys = [echo(0), echo(1, 1e9), echo(2)];
   assertEquals(answersTo(cluster, keys), [0, "overlong", 2]);
@@ -141,13 +141,13 @@ Deno.test("an endless query in the middle of a turn is the only one that is refu
   assertEquals(turns, [[0], [2]]);
 });
 
-Deno.test("a query that starts at the end of a slice gets its whole time limit", () => {
+Deno.test("a query that starts at the end of a time slice gets its whole time limit", () => {
   const { cluster, turns } = start();
   assertEquals(answersTo(cluster, [echo(0, SLICE_MS - 1), echo(1, LIMIT_MS), echo(2, LIMIT_MS)]), [0, 1, 2]);
   assertEquals(turns, [[0, 1], [2]]);
 });
 
-Deno.test("no query starts after a full slice, and the rest run after the host's turn", () => {
+Deno.test("no query starts once the time slice is used up, and the rest run after the node yields", () => {
   const { cluster, turns } = start();
   const answers = askTogether(cluster, range(10).map((id) => echo(id, SLICE_MS / 4)));
   assertEquals(turns, [[0, 1, 2, 3]]);
@@ -156,20 +156,20 @@ Deno.test("no query starts after a full slice, and the rest run after the host's
   assertEquals(answers, range(10));
 });
 
-Deno.test("a second turn gets only the rest of the slice", () => {
+Deno.test("a second batch of queries gets only the rest of the time slice", () => {
   const { cluster, turns } = start();
   askTogether(cluster, range(100).map((id) => echo(id, SLICE_MS / 80)));
   assertEquals(turns.map(({ length }) => length), [64, 16]);
 });
 
-Deno.test("a query that has crashed a node is refused in the middle of a turn", () => {
+Deno.test("a query that has crashed a node is refused, and the rest of its batch runs", () => {
   const { cluster, guard, turns } = start();
   guard.fatal = echo(1);
   assertEquals(answersTo(cluster, [echo(0), echo(1), echo(2)]), [0, "machine_failed", 2]);
   assertEquals(turns, [[0], [2]]);
 });
 
-Deno.test("no query follows a suspect until its trial has ended", () => {
+Deno.test("no query starts while one that is suspected of a crash is being retried", () => {
   const { cluster, guard, turns } = start();
   guard.suspect = echo(1);
   const answers = askTogether(cluster, [echo(0), echo(1), echo(2)]);
@@ -180,7 +180,7 @@ Deno.test("no query follows a suspect until its trial has ended", () => {
   assertEquals(answers, [0, 1, 2]);
 });
 
-Deno.test("a turn that a pause of the host has interrupted runs again, and answers each query once", () => {
+Deno.test("a batch of queries interrupted by a host pause runs again, and answers each query once", () => {
   const { cluster, node } = start();
   let attempts = 0;
   Object.assign(node.options, { runWithin: (_, run) => (run(() => 0), attempts++ === 0 ? null : 0) } as NodeOptions);
@@ -188,7 +188,7 @@ Deno.test("a turn that a pause of the host has interrupted runs again, and answe
   assertEquals(attempts, 2);
 });
 
-Deno.test("each name has its own turn, and counts the outcome and time of each query", () => {
+Deno.test("queries are batched by name, and the outcome and time of each are counted", () => {
   const { cluster, node, guard } = start();
   assertEquals(answersTo(cluster, [echo(1, 1), '["other"]', echo(-1, 2), echo(2, 4)]), [1, 0, "machine", 2]);
   assertEquals(guard.announced.map(({ calls }) => calls.length), [3, 1]);
@@ -197,7 +197,7 @@ Deno.test("each name has its own turn, and counts the outcome and time of each q
   assertEquals(others, { ...others!, name: "other", runs: 1, ok: 1, refusal: 0, run_ms: 0 });
 });
 
-Deno.test("a node without peers answers a query that its proposal releases, without a further input", () => {
+Deno.test("a single node answers a query that waited for its proposal, without further input", () => {
   const nodeClass = MODES["without a master"];
   const cluster = new VirtualCluster({ nodes: ["A"], founded: false, nodeClass, createMachine: () => new Echo() });
   cluster.start("A");

@@ -66,7 +66,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(idsOf(cluster, "all").length, 1);
   });
 
-  Deno.test(`recurrences follow a rolling deploy, one change each, ${mode}`, () => {
+  Deno.test(`a rolling deploy adds, changes or removes a recurrence once, with a majority, ${mode}`, () => {
     const cluster = new MachineCluster(Plain, { nodeClass });
     for (const periods of [[3_600_000], [600_000], []]) {
       const before = periodsOf(cluster);
@@ -94,7 +94,7 @@ Deno.test("a new period takes effect in a full store, and keeps a run that waits
   assertEquals([cluster.everywhere("times").length, periodsOf(cluster)], [1, [3_600_000]]);
 });
 
-Deno.test("cancelling a recurrence's timer takes its ID, and skips one run", () => {
+Deno.test("a recurrence's timer can be cancelled only by its ID, which skips one run", () => {
   const cluster = new MachineCluster(every(60_000));
   const [id] = idsOf(cluster);
   assertEquals(cluster.command(".timers.cancel", { state: "all" }).text, '{"cancelled":0}');

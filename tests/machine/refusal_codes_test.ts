@@ -76,7 +76,7 @@ Deno.test("a session keeps the code of its refusal, so that a retry after a rest
   assertEquals((answers[0] as ProposedResult).cause, "condition");
 });
 
-Deno.test("a code is dropped with its session's result, or with the session", () => {
+Deno.test("a cached refusal code is dropped with its session's result, or with the session", () => {
   const { state } = new Replica();
   const refused = (id: string) => ({ value: "a", expect: "b", session: [0, id, 1] } as const);
   state.apply(entryOf(...Array.from({ length: 600 }, (_, at) => refused(`s${at}`))), 1);

@@ -56,7 +56,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     return cluster;
   };
 
-  Deno.test(`a rollout passes all checks, and a late rollback stops at a majority, ${mode}`, async () => {
+  Deno.test(`a rollout passes all checks, and a rollback after it stops once most nodes are old, ${mode}`, async () => {
     const cluster = shop(3);
     deploy(cluster, Cents, "A");
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file", "version 1; version 2", "not yet on B, C");
@@ -72,7 +72,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals((await observe(cluster)).healthy, "");
   });
 
-  Deno.test(`a failing switch keeps the new nodes unready from their start until the rollback, ${mode}`, async () => {
+  Deno.test(`a failing migration keeps the upgraded nodes unready until the rollback, ${mode}`, async () => {
     const cluster = shop(3, 0);
     deploy(cluster, UnindexedCents, "A");
     cluster.crash("B");
@@ -153,7 +153,7 @@ Deno.test("the 503 of a command has its cause, like that of a query", () => {
   assertEquals(JSON.parse(body as string).cause, "busy");
 });
 
-Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {
+Deno.test("migration pages neither mark the machine as busy nor get suspended", () => {
   const cluster = new MachineCluster(machine({ ...EUROS, timeLimitMs: 10_000 }));
   const node = nodeOf(cluster, "A");
   const { scheduler, timeLimit } = node.execution.runtime!;
@@ -162,7 +162,7 @@ Deno.test("pages count neither towards a busy machine nor towards a suspension",
   assertEquals(node.execution.health.size.refusals, undefined);
 });
 
-Deno.test("a switch that lacks space says so", async () => {
+Deno.test("status reports a migration that waits for space, and advises raising the quota", async () => {
   const cluster = new MachineCluster(Euros);
   cluster.write({ value: null, steps: [], quota: 2000 });
   cluster.command("fill", 1);
@@ -171,7 +171,7 @@ Deno.test("a switch that lacks space says so", async () => {
   await assertSeen(cluster, "C ready, status fails: switch_failed", "waits for room", "raise the quota");
 });
 
-Deno.test("the text log hides a page, unless its entry has a command too", () => {
+Deno.test("the text log hides a migration page, unless its entry also has a command", () => {
   const session = [0, "a", 1] as const;
   const page: Commit = { kind: "commit", call: migrationCall(2), writes: [] };
   const command: Commit = { kind: "commit", session, call: { kind: "command", session, text: "put" }, writes: [] };

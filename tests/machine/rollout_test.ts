@@ -26,7 +26,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("an idle cluster that has migrated decides nothing", () => {
+Deno.test("an idle cluster chooses no further entries after its migration", () => {
   const cluster = new MachineCluster(ByPrice);
   const { instanceNumber } = cluster.nodes[0]!;
   cluster.run(20_000);
@@ -36,7 +36,7 @@ Deno.test("an idle cluster that has migrated decides nothing", () => {
 const repair = (cluster: MachineCluster, id: string, order: object) =>
   cluster.command(".repair", { key: `_machine/orders/${id}`, value: JSON.stringify(order) }).outcome;
 
-Deno.test("a switch that fails changes nothing, and goes on after a repair", () => {
+Deno.test("a version switch whose migration fails changes nothing, and continues after a repair", () => {
   const cluster = new MachineCluster(Euros);
   cluster.command("put", [0, "ann", -100]);
   const before = cluster.nodes[0]!.state.store.rows.list;
@@ -48,7 +48,7 @@ Deno.test("a switch that fails changes nothing, and goes on after a repair", () 
   ], []]);
 });
 
-Deno.test("a repair during a conversion is refused for good, so that no client repeats it", () => {
+Deno.test("a repair during a migration is refused as final, so that clients do not retry it", () => {
   const cluster = new MachineCluster(Euros, { latencyMs: 50 });
   cluster.command("fill", 500);
   deploy(cluster, Cents, "B", "A");
@@ -111,7 +111,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a slow host does not let a switch take effect whose first page would fail", () => {
+Deno.test("a new version does not take effect if its first migration page would fail, even on a slow host", () => {
   const cluster = new MachineCluster(Mail);
   for (const id of [0, 1]) cluster.command("put", [id, `${id}`]);
   deploy(cluster, mail2(each("texts", (text: string) => (spend(20), text === "1" ? undefined : text))), "A", "B");
@@ -138,7 +138,7 @@ Deno.test("a full store takes a new version, and a growing migration leaves spac
   assertEquals(versions(cluster), [3, 3, 3]);
 });
 
-Deno.test("small pages stop short of the quota too", () => {
+Deno.test("a migration with small pages leaves part of the quota free for other writes", () => {
   const cluster = new MachineCluster(Mail);
   for (let id = 0; id < 20; id++) cluster.command("put", [id, "a"]);
   cluster.write({ value: null, steps: [], quota: 5000 });

@@ -83,7 +83,7 @@ const queries = {
 const SHOP = { name: "shop", collections: { orders: collection() }, commands: { order: readMissingFile }, queries };
 const Shop = machine(SHOP);
 
-Deno.test("an idempotency key does not keep an error of the runtime beyond its fix", () => {
+Deno.test("a retry with the same idempotency key succeeds once the command's runtime error is fixed", () => {
   const cluster = new MachineCluster(Shop);
   const order = () => cluster.write({ value: '["order"]', idempotencyKey: "order-1" });
   assertEquals(order().code, "machine_failed");

@@ -20,7 +20,7 @@ const Counter = machine({
 
 const ADD: CommandCall = { kind: "command", text: '["add"]', session: [0, "direct", 1] };
 
-Deno.test("the built-in store has no runtime", () => {
+Deno.test("a node without a state machine has no machine runtime", () => {
   assert(new VirtualCluster().node("A").execution.runtime === null);
 });
 
@@ -36,7 +36,7 @@ class UncheckedRunner extends CommandRunner {
   }
 }
 
-Deno.test("an output stays current after a plain write, but not after a command", () => {
+Deno.test("a command's output can be reused after a plain write, but not after another command", () => {
   const cluster = new MachineCluster(Counter, { nodeClass: withParts(FollowingNode, { UncheckedRunner }) });
   const commit: Commit = { kind: "commit", session: ADD.session, call: ADD, writes: [], result: "1" };
   const reuseAt = (name: string, instanceNumber: number) => {
@@ -55,7 +55,7 @@ Deno.test("an output stays current after a plain write, but not after a command"
   assertThrows(() => reuseAt("A", ranIn), InvariantViolation, violation);
 });
 
-Deno.test("a run that changes the state of a machine violates an invariant", () => {
+Deno.test("a command that writes to the store directly violates an invariant", () => {
   const commands = { bypass: (): void => cluster.node(cluster.running).state.store.write("stray", "1", 1) };
   const cluster: MachineCluster = new MachineCluster(machine({ name: "stray", collections: {}, commands }));
   assertThrows(() => cluster.command("bypass"), InvariantViolation, "a run leaves the replicated state as it was");
@@ -71,7 +71,7 @@ Deno.test("a page that runs although no migration is due violates an invariant",
   assertThrows(() => new MachineCluster(Counter, { nodeClass }), InvariantViolation, "migrates only data");
 });
 
-Deno.test("a query that bypasses the scheduler after a full slice violates an invariant", () => {
+Deno.test("a query that bypasses the scheduler after its time slice is used up violates an invariant", () => {
   const { scheduler } = new MachineCluster(Counter).node("A").execution.runtime!;
   const call = new Call("query", '["count"]');
   scheduler.charge(call, 100);

@@ -193,7 +193,7 @@ function withOrphans(count: number): MachineCluster {
   return cluster;
 }
 
-Deno.test("an idle cluster passes over many timers once, and then rests", () => {
+Deno.test("an idle cluster scans many timers without a command once, and does not keep waking up", () => {
   const cluster = withOrphans(4500);
   const before = cluster.logged("machine timer").length;
   cluster.command("plan", [1, 600, "order", null]);
@@ -202,7 +202,7 @@ Deno.test("an idle cluster passes over many timers once, and then rests", () => 
   assert(cluster.logged("machine timer").length - before < 20);
 });
 
-Deno.test("a slow command's timer runs although later ones were passed over meanwhile", () => {
+Deno.test("a slow command's timer runs although the scheduler has skipped later timers meanwhile", () => {
   const cluster = withOrphans(1);
   send(cluster, "A", ["prepare", 4000]);
   for (let count = 0; count < 25; count++) {
@@ -212,7 +212,7 @@ Deno.test("a slow command's timer runs although later ones were passed over mean
   assertEquals(cluster.everywhere("count", "orders"), 1);
 });
 
-Deno.test("a timer that was passed over while the clocks were ahead does not run early", () => {
+Deno.test("a timer that was skipped while the clocks were ahead does not run early", () => {
   let aheadMs = 0;
   const cluster = new InterruptingCluster(Shop, { wallMs: () => START_MS + aheadMs });
   cluster.command("plan", [1, 120_000, "page", 0]);
@@ -269,7 +269,7 @@ sampledTest("a slow query does not wait for long after another, although writes 
   }, scale(3, 6));
 });
 
-Deno.test("a node without peers answers between the slices of a backlog", () => {
+Deno.test("a single node answers calls between the time slices of a backlog of timers", () => {
   const cluster = start();
   for (const member of ["C", "B"]) {
     const { memory } = cluster.node("A").state.members.find(member)!;

@@ -77,13 +77,13 @@ Deno.test("steps and migrate take either name", () => {
   }
 });
 
-Deno.test("a rename changes neither the IDs of the steps nor what they use, so a migration can go on", () => {
+Deno.test("renaming a collection leaves the migration steps unchanged, so a running migration can continue", () => {
   const planOf = (meter: ReturnType<typeof original | typeof renamed>) =>
     programOf(meter)!.model.steps.map(({ id, target, uses }) => ({ id, target, uses }));
   for (const name of NAMES) assertEquals(planOf(renamed(stepsWith(name))), planOf(original(stepsWith("events"))));
 });
 
-Deno.test("a walk reaches a collection that it has not declared by neither name", () => {
+Deno.test("a walk cannot access an undeclared collection by either its new or its stored name", () => {
   for (const name of NAMES) {
     const meter = renamed([walk("totals", (db) => db[name]!.count(), { uses: [] })]);
     const run = () => migrate(meter, { version: 1, items: { totals: [["a", 1]] } });
@@ -91,7 +91,7 @@ Deno.test("a walk reaches a collection that it has not declared by neither name"
   }
 });
 
-Deno.test("no name may stand for two collections", () => {
+Deno.test("a collection's name or storedAs may not clash with those of another collection", () => {
   const as = (storedAs: string) => collection({ storedAs });
   const create = (collections: Schema) => new (machine({ name: "meter", collections, commands: {} }))();
   const clashes = [{ a: as("b"), b: totals }, { b: totals, a: as("b") }, { a: as("c"), b: as("c") }];

@@ -83,7 +83,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("an endless query runs on one node, and gets another try ever less often", () => {
+Deno.test("an endless query runs on one node only, and is retried at growing intervals", () => {
   const Quick = machine({ ...COUNTER, timeLimitMs: 300 });
   const cluster = new InterruptingCluster(Quick);
   const ran = runners(cluster);
@@ -235,7 +235,7 @@ Deno.test("a node that catches up by a snapshot tells its peers that it has give
   assert(cluster.runUntil(() => answers.length > 0, 1000));
 });
 
-Deno.test("refusals without a run do not make a command count as quick", () => {
+Deno.test("a command that was refused without running is not classified as quick", () => {
   const cluster = new InterruptingCluster(Counter, { nodeClass: MODES["with a master"] });
   for (let call = 0; call < 40; call++) cluster.command("add", null);
   const ran = runners(cluster);
@@ -269,7 +269,7 @@ Deno.test("only a command that may be slow, under a high time limit, costs an in
   assertEquals(reservations(5000, "without a master", 30), 0);
 });
 
-Deno.test("a command that is overlong with argument after argument is suspended for a while", () => {
+Deno.test("a command that exceeds the time limit with several arguments is suspended for a while", () => {
   const cluster = new InterruptingCluster(machine({ ...COUNTER, timeLimitMs: 300 }));
   const texts = [1001, 1002, 0, 1003, 1004, 0].map((ms) => cluster.command("add", ms).text?.split(" ")[3]);
   assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
@@ -298,7 +298,7 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   assertEquals([timeLimit.takeCauseOf(1000), timeLimit.takeCauseOf(1000)], ["the query count", null]);
 });
 
-Deno.test("a slow command that no session records holds up no other", () => {
+Deno.test("a slow command with an invalid session does not block other commands", () => {
   const cluster = new MachineCluster(Counter);
   const ran = runners(cluster);
   cluster.propose("A", '["add",100]', { session: [1e9, "future", 1] });
@@ -322,7 +322,7 @@ function countAfter(meanwhile: Omit<ClientUpdate, "session">): [count: number, r
   return [cluster.everywhere("count"), runs];
 }
 
-Deno.test("a slow command's output outlives other writes, but not a command or a restore (C11)", () => {
+Deno.test("a slow command runs again after a concurrent command or restore, but not after a plain write (C11)", () => {
   assertEquals(countAfter({ key: "other", value: "1" }), [2, 1]);
   assertEquals(countAfter({ value: '["add",0]' }), [3, 2]);
   const steps = [{ op: "set", key: "_machine/counts/n", value: "10" }] as const;

@@ -126,7 +126,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assert(late.every((ms: number) => ms >= 0 && ms < 200), String(late));
   });
 
-  Deno.test(`a timer runs on a distant link, ${mode}`, () => {
+  Deno.test(`a timer runs over high-latency links, ${mode}`, () => {
     const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: 100 });
     cluster.command("set", [1000, "ring", "a"]);
     cluster.run(3000);
@@ -159,7 +159,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a cluster with a distant timer decides nothing meanwhile", () => {
+Deno.test("an idle cluster chooses no entries while its only timer is an hour away", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.command("set", [3_600_000, "ring", "a"]);
   const { size } = cluster.chain;
@@ -220,7 +220,7 @@ Deno.test("timers in a full store are tried at a low rate, and run beside a peri
   assert(cluster.runUntil(() => timersOf(cluster) === 1, 7000));
 });
 
-Deno.test("a timer that fits soon passes those that still do not", () => {
+Deno.test("a timer that fits after space is freed overtakes those that still do not fit", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.write({ key: "ballast", value: "x".repeat(10_000 + COMMAND_RESERVE_BYTES) });
   cluster.write({
@@ -233,7 +233,7 @@ Deno.test("a timer that fits soon passes those that still do not", () => {
   assert(cluster.runUntil(() => timersOf(cluster) === 50, 11_000));
 });
 
-Deno.test("a timer gets its own try although a client's identical command was overlong", () => {
+Deno.test("a timer still runs although a client's identical command exceeded the time limit", () => {
   const cluster = new InterruptingCluster(Alarms);
   assertEquals(cluster.command("sweep").outcome, "not_chosen");
   cluster.command("ring", "a");
@@ -282,7 +282,7 @@ function advance(cluster: MachineCluster): number {
   return last - first;
 }
 
-Deno.test("the cluster time advances after a majority's clocks were ahead, until the clocks have caught up", () => {
+Deno.test("the cluster time keeps advancing after a majority's clocks jump back, until they catch up", () => {
   let aheadMs = 0;
   const cluster = new MachineCluster(Alarms, { wallMs: (name) => START_MS + (name === "C" ? 0 : aheadMs) });
   aheadMs = 12_000;

@@ -87,13 +87,13 @@ Deno.test("a key is free once its item has been deleted or changed, also in the 
   assert(!accepts(service, [2, ["ann"]], [3, ["bob"]]));
 });
 
-Deno.test("a command can catch the refusal and go on", () => {
+Deno.test("a command can catch a unique index violation and continue", () => {
   const service = directory();
   for (const id of [1, 2]) service.do("attempt", id);
   assertEquals(collectionsOf(service).users.scan(), [[1, { login: ["ann"] }], [2, { login: ["guest"] }]]);
 });
 
-Deno.test("existing duplicates can be edited and deleted, but get no further one", () => {
+Deno.test("existing duplicates in a unique index can be edited and deleted, but no new one is accepted", () => {
   const service = takeOver(directory(), withDuplicates());
   assert(accepts(service, [1, ["ann"], "edited"], [2, ["ann"], "edited"]));
   assert(!accepts(service, [3, ["ann"]]));
@@ -116,7 +116,7 @@ Deno.test("migrate throws if the data has duplicates, or if a step creates them"
   assertThrows(() => migrate(directory(true, lowerCase), data), Error, `has duplicates for one key (${example})`);
 });
 
-Deno.test("during an each, a unique index has the keys that the items will have", () => {
+Deno.test("during an each() migration, a unique index checks the keys of the converted items", () => {
   const old = directory();
   old.do("write", Array.from({ length: 20 }, (_, id): Write => [id, [`User${id}`], "x".repeat(20_000)]));
   const lowerCase = each("users", (user: User) => ({ ...user, login: [String(user.login).toLowerCase()] }));

@@ -6,7 +6,7 @@ import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { scaledTest } from "../../permissions.ts";
 import { recording, standalone } from "./post.ts";
 
-Deno.test("a misspelled, contradictory or built-in result refuses its whole batch", () => {
+Deno.test(".actions.finish refuses the whole batch if a result is misspelled, contradictory or a built-in call", () => {
   const post = standalone();
   const first = post.begin();
   const second = post.begin();

@@ -70,7 +70,7 @@ const keysOf = ({ cluster }: ClusterPost, prefix: string): string[] =>
   [...cluster.node("A").state.store.rows.withPrefix(`_machine/${prefix}`)].map(([key]) => key);
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`an action takes three writes, and its batch two more, ${mode}`, () => {
+  Deno.test(`claiming and finishing a batch takes three writes per action, plus two, ${mode}`, () => {
     const post = new ClusterPost(new DeployCluster(machine({ ...POST, timeLimitMs: 5000 }), { nodeClass }));
     // Under a time limit this long, a node folds only the commands that it has seen to be quick.
     assertEquals(foldedIn(run(post, records(..."0123456789"))), 0);
@@ -82,7 +82,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("each result that writes the same item has its own revision, so that a watch gets every value", () => {
+Deno.test("result commands that write the same item get separate revisions, so a watch sees every value", () => {
   const post = new ClusterPost(new DeployCluster(Jobs, QUICK));
   const outputs = run(post, ["pending", "paid", "shipped"].map((text) => ["overwrite", text]));
   const written = outputs.flatMap(({ writes }) => writes.filter(([key]) => key.startsWith("_machine/log/")));
@@ -90,7 +90,7 @@ Deno.test("each result that writes the same item has its own revision, so that a
   assertEquals(foldedIn(outputs), 1);
 });
 
-Deno.test("entries have neither the arguments of a shared claim nor the text of a folded report", () => {
+Deno.test("log entries contain neither the arguments of a batch of claimed actions nor the worker's report", () => {
   const post = new ClusterPost(new DeployCluster(Post, QUICK));
   post.order({ count: 20, text: "an argument" });
   const first = Math.max(...post.cluster.chain.keys()) + 1;
@@ -102,7 +102,7 @@ Deno.test("entries have neither the arguments of a shared claim nor the text of 
   assertEquals([text.includes("an argument"), text.includes(claims[19]!.claim)], [false, false]);
 });
 
-Deno.test("the late response to a shared claim has only the actions that it still holds unchanged", () => {
+Deno.test("a delayed response to a batch claim omits actions that were migrated, cancelled or claimed again", () => {
   const post = jobs();
   const ids = post.order({ count: 4 });
   const [{ result } = {}] = outputsOf(post, () => post.claim({ limit: 4 }));
@@ -122,7 +122,7 @@ Deno.test("the late response to a shared claim has only the actions that it stil
   assertEquals(idsIn(rows), ids.slice(2));
 });
 
-Deno.test("each folded result has its own id, random numbers and timers, and so has the next command", () => {
+Deno.test("result commands run in one report each get their own id, random numbers and timers", () => {
   const post = jobs();
   post.order({ count: 3 });
   const results = post.claim({ limit: 3 }).map(({ claim }) => ({ claim, command: ["draw"] }));
@@ -135,7 +135,7 @@ Deno.test("each folded result has its own id, random numbers and timers, and so 
   assertEquals(post.listed({ name: "record" }).length, 4);
 });
 
-Deno.test("every node counts folded results under their command", () => {
+Deno.test("every node counts result commands that run inside a worker's report under their own name", () => {
   const post = jobs();
   assertEquals(foldedIn(run(post, records("a", "b"))), 2);
   for (const node of post.cluster.nodes) {
@@ -144,14 +144,14 @@ Deno.test("every node counts folded results under their command", () => {
   }
 });
 
-Deno.test("a result that throws fails alone", () => {
+Deno.test("a result command that throws does not affect the others in its batch", () => {
   const post = jobs();
   assertEquals(foldedIn(run(post, records("a", "bad", "b"))), 1);
   assertEquals(post.log(), ["a", "b"]);
   assertEquals(post.listed().map(({ state, call }) => [state, call[1]]), [["failed", "bad"]]);
 });
 
-Deno.test("a result can cancel a later one of its report", () => {
+Deno.test("a result command can cancel a later action in the same worker's report", () => {
   const post = jobs();
   const ids = post.order({ count: 3 });
   const outputs = outputsOf(post, () => report(post, post.claim({ limit: 3 }), [["cancel", ids[1]], ["record", "no"]]));
@@ -160,7 +160,7 @@ Deno.test("a result can cancel a later one of its report", () => {
   assertEquals(keysOf(post, ".results"), []);
 });
 
-Deno.test("a report does not wait for results beyond its time slice, nor for a command that has been slow", () => {
+Deno.test("a worker's report defers result commands that exceed its time slice or are known to be slow", () => {
   const post = jobs();
   const [first] = run(post, records("a", "takes30", "b"));
   assertEquals(first!.folded, ["record"]);
@@ -170,7 +170,7 @@ Deno.test("a report does not wait for results beyond its time slice, nor for a c
   assertEquals(post.log(), ["a", "takes30", "b", "takes60", "c"]);
 });
 
-Deno.test("an endless result fails alone, and only its command is suspended", () => {
+Deno.test("an endless result command fails alone, and only that command is suspended", () => {
   const cluster = new LoopingCluster(Jobs);
   const post = new ClusterPost(cluster as never);
   const listed = () => cluster.everywhere(".timers", { name: "record" }).timers.map(({ state }: never) => state);
@@ -189,7 +189,7 @@ Deno.test("an endless result fails alone, and only its command is suspended", ()
   assertEquals(listed(), ["waiting", "pending", "failed", "failed"]);
 });
 
-Deno.test("large results are folded only as far as they fit in an entry", () => {
+Deno.test("a worker's report runs only as many large result commands inline as fit in an entry", () => {
   const post = jobs();
   const texts = Array.from({ length: 20 }, (_, at) => String(at).padEnd(9000, "x"));
   const folded = foldedIn(run(post, texts.map((_, at) => ["pad", String(at)])));
@@ -197,7 +197,7 @@ Deno.test("large results are folded only as far as they fit in an entry", () => 
   assertEquals(post.log(), texts);
 });
 
-Deno.test("an action of a shared claim counts as running until the claim lapses", () => {
+Deno.test("an action claimed in a batch counts as running until the claim expires", () => {
   const post = jobs();
   const backlog = () => {
     const { state: { store }, replication: { time } } = post.cluster.node("A");
@@ -218,7 +218,7 @@ Deno.test("an action of a shared claim counts as running until the claim lapses"
   assertEquals(keysOf(post, ".claims"), []);
 });
 
-Deno.test("a shared claim goes on in a store that has filled up", () => {
+Deno.test("actions claimed in a batch can be renewed, released, failed and finished in a full store", () => {
   const post = new ClusterPost(new DeployCluster(Post, QUICK));
   post.order({ count: 5 });
   const [renewed, released, failed, finished] = post.claim({ limit: 5 });
@@ -232,7 +232,7 @@ Deno.test("a shared claim goes on in a store that has filled up", () => {
   assertEquals([post.log(), keysOf(post, ".claims")], [["sent"], []]);
 });
 
-Deno.test("beyond the limit on shared claims, actions get claims of their own", () => {
+Deno.test("beyond the limit on batch claims, each claimed action is stored separately", () => {
   const post = jobs();
   post.order({ count: MAX_SHARED + 1 });
   const claims = Array.from({ length: MAX_SHARED + 1 }, () => post.claim()[0]!);
@@ -241,7 +241,7 @@ Deno.test("beyond the limit on shared claims, actions get claims of their own", 
   assertEquals(keysOf(post, ".claims"), []);
 });
 
-Deno.test("a stored claim that has rows of its own can be finished, and its result is folded", () => {
+Deno.test("an action whose claim is stored separately can be finished, and its result command runs inline", () => {
   const post = jobs();
   const id = "01a3185c-6387-7003-8000-000061f5b14e";
   post.cluster.putRows({
@@ -254,7 +254,7 @@ Deno.test("a stored claim that has rows of its own can be finished, and its resu
   assertEquals([post.log(), post.listed()], [["new"], []]);
 });
 
-Deno.test("a restore that holds actions gives shared claims rows of their own", () => {
+Deno.test("a restore that holds actions converts batch claims into one row per action", () => {
   const post = jobs();
   post.begin({ count: 2 });
   const { store, now } = post.cluster.node("A").state;
@@ -299,7 +299,7 @@ function play(post: PostCalls, seed: number): unknown[] {
 }
 
 for (const seed of [1, 2, 3, 4]) {
-  Deno.test(`shared claims and folded results behave like a standalone machine, which has neither (${seed})`, () => {
+  Deno.test(`batch claims and inline result commands behave like a standalone machine without them (${seed})`, () => {
     const options = { attempts: 1 + seed };
     assertEquals(
       play(new ClusterPost(new DeployCluster(postWith(options), QUICK)), seed),

@@ -31,7 +31,7 @@ for (const [who, cancel] of Object.entries(CANCELLERS)) {
     assertEquals(rowsOf(post, mail.id), []);
   });
 
-  Deno.test(`no row of an action remains once its result has run, or ${who} has cancelled that by its own ID`, () => {
+  Deno.test(`an action leaves no rows once its result command has run, or ${who} has cancelled that command`, () => {
     const post = standalone();
     const ran = post.begin();
     const cancelled = post.begin();
@@ -52,7 +52,7 @@ Deno.test("a result that cancels its own action still takes effect", () => {
   assertEquals(rowsOf(post, mail.id), []);
 });
 
-Deno.test("a stored failed result without a row for the ID of its action can be retried", () => {
+Deno.test("a failed result command can be retried even if no row maps its action's ID to it", () => {
   const post = new ClusterPost();
   post.cluster.putRows({
     "_machine/.timers_kept/001800000005014-result-01a3185c-638c-7004-8000-0000a1291be8":

@@ -32,7 +32,7 @@ Deno.test("once another worker has taken over, only its result counts, and only 
   assertEquals(post.listed(), []);
 });
 
-Deno.test("a lapsed claim still counts if no other worker has taken over, even after the last attempt", () => {
+Deno.test("an expired claim stays valid if no other worker has taken over, even after the last attempt", () => {
   const post = standalone({ attempts: 1 });
   const mail = post.begin();
   post.wait(HOUR_MS);
@@ -92,7 +92,7 @@ Deno.test("an action keeps the options with which it was scheduled", () => {
 for (
   const [when, attempts, deaths] of [["two deaths in a row", 20, 2], ["a death before the last attempt", 2, 1]] as const
 ) {
-  Deno.test(`after ${when}, a worker takes only one such action at a time`, () => {
+  Deno.test(`after ${when}, actions are suspected of crashing workers, and claimed one at a time`, () => {
     const post = standalone({ attempts });
     post.order({ count: 3 });
     for (let death = 0; death < deaths; death++) {
@@ -105,7 +105,7 @@ for (
   });
 }
 
-Deno.test("a lapsed claim is taken before a backlog", () => {
+Deno.test("an action whose claim has expired is claimed before the other waiting actions", () => {
   const post = standalone();
   const { id } = post.begin({ count: 5 });
   post.wait(10_000);

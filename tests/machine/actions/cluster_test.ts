@@ -54,7 +54,7 @@ Deno.test("a conversion that keeps exceeding the time limit suspends only the cl
   assertEquals(post.begin().attempt, 1);
 });
 
-Deno.test("a result that finds no space leaves its claim valid", () => {
+Deno.test("a claim stays valid if its result command does not fit in the store", () => {
   const post = new ClusterPost();
   const mail = post.begin();
   const text = "x".repeat(9000);

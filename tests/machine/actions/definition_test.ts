@@ -4,7 +4,7 @@ import { POST, Post, standalone, StandalonePost } from "./post.ts";
 
 const create = (changes: object): unknown => new (machine({ ...POST, ...changes }))();
 
-Deno.test("action refuses invalid options, and a handler", () => {
+Deno.test("action() refuses invalid options, and a function as its argument", () => {
   for (const value of [0, -1, 1.5, NaN, Infinity, "3", null]) {
     for (const name of ["attempts", "retryMs"]) assertThrows(() => action({ [name]: value }), Error, "a whole number");
   }
@@ -46,7 +46,7 @@ Deno.test("claimActions takes all due actions of one name, in order, each with i
   assertEquals(claimActions(post, "mail").length, 1);
 });
 
-Deno.test("finish of claimActions runs its command at once, and only once", () => {
+Deno.test("finish() on an action from claimActions runs its result command at once, and only once", () => {
   const post = new Post();
   post.do("order", { name: "ping" });
   const ping = claimActions(post, "ping")[0]!;
@@ -57,7 +57,7 @@ Deno.test("finish of claimActions runs its command at once, and only once", () =
   assertEquals(post.ask("log"), ["undefined"]);
 });
 
-Deno.test("fail of claimActions stores the error, and is final only for a Refusal", () => {
+Deno.test("fail() on an action from claimActions stores the error, and is final only for a Refusal", () => {
   const machine = new Post();
   const post = new StandalonePost(machine);
   const errors = [new Error("fetch failed", { cause: new Error("reset") }), "x".repeat(999), new Refusal("spam")];

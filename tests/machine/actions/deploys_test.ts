@@ -48,7 +48,7 @@ for (const [means, converting] of Object.entries(CONVERSIONS)) {
   });
 }
 
-Deno.test("a late result passes the conversions of all versions in order, also if it is stored between them", () => {
+Deno.test("an old worker's result is converted by each later version in order, even if stored in between", () => {
   const post = standalone();
   const early = post.begin();
   const late = post.begin();
@@ -86,7 +86,7 @@ Deno.test("an action whose conversion throws has failed, and does not block the 
   assertStringIncludes(failed![0]!.error, "cannot be converted");
 });
 
-Deno.test("a worker that is ahead of the data gets no actions", () => {
+Deno.test("a worker whose version is newer than the data's gets no actions", () => {
   const post = standalone();
   post.order();
   assertThrows(() => post.claim({ version: 2 }), Error, "finish the deploy");
@@ -120,7 +120,7 @@ Deno.test("while a migration closes the machine, running actions go on, and thei
   assertEquals(post.log(), ["first", "sent"]);
 });
 
-Deno.test("a worker that is older than the build's migrations gets no actions", () => {
+Deno.test("a worker cannot claim actions if the build has no migration from its version", () => {
   const post = standalone();
   post.order();
   post.deploy(second());
@@ -128,7 +128,7 @@ Deno.test("a worker that is older than the build's migrations gets no actions", 
   assertThrows(() => post.claim({ version: 1 }), Error, "needs version 2");
 });
 
-Deno.test("migrate takes waiting actions among the timers", () => {
+Deno.test("migrate accepts pending actions in its list of timers, and converts them", () => {
   const Next = machine({
     ...POST,
     versions: { 2: { data: eachTimer("mail", (text: string) => `${text}!`), calls: {} } },

@@ -51,7 +51,7 @@ Deno.test("a failed action is on the first page, and is retried in one call, how
   assertEquals(post.do(".timers.retry", { state: "failed" }), { retried: 1 });
 });
 
-Deno.test("the pages of a retry do not reach an action again that has failed again meanwhile", () => {
+Deno.test("a paged .timers.retry retries each action once, even if it fails again between pages", () => {
   const post = standalone();
   const failAll = () => {
     for (let claims = post.claim({ limit: 50 }); claims.length > 0; claims = post.claim({ limit: 50 })) {

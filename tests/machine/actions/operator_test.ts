@@ -67,7 +67,7 @@ Deno.test(".timers.retry refuses to turn a timer into an action", () => {
   assertEquals(post.listed()[0]!.call[0], "record");
 });
 
-Deno.test("the pages of an operator's call reach each action, failed timer and failed result once", () => {
+Deno.test("paged retry and cancel calls process each action, failed timer and failed result once", () => {
   const post = standalone();
   const text = "x".repeat(9000);
   const total = (...call: unknown[]): number => {

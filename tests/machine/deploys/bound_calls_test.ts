@@ -6,7 +6,7 @@ import { DeployCluster } from "./deploy_cluster.ts";
 import { ClosedWallet2, StrictWallet2, Wallet1, Wallet2, Wallet3, WALLET_3 } from "./wallets.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`before the switch, a new caller's changed calls are unavailable, and its others run, ${mode}`, () => {
+  Deno.test(`before a new version takes effect, only its changed calls are unavailable, ${mode}`, () => {
     const cluster = new DeployCluster(Wallet1, { nodeClass });
     cluster.deploy(Wallet3, "A");
     for (const [position, name] of NAMES.entries()) {
@@ -74,7 +74,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.do('["pay",7]@2'), 7);
   });
 
-  Deno.test(`the callers of a version before the oldest in the build are outdated, ${mode}`, () => {
+  Deno.test(`calls from a version older than the build's oldest fail as outdated, ${mode}`, () => {
     const Shortened = machine({ ...WALLET_3, versions: { 3: WALLET_3.versions![3]! } });
     const cluster = new DeployCluster(Shortened, { nodeClass });
     assertStringIncludes(cluster.write({ value: '["visit"]@1' }).text!, "version 2 has no conversion");
@@ -82,7 +82,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.do('["pay",5]@2'), 5);
   });
 
-  Deno.test(`a list is converted call by call, and the data of a refusal stays as it is, ${mode}`, () => {
+  Deno.test(`a list of calls is converted call by call, but a refusal's data is not, ${mode}`, () => {
     const cluster = new DeployCluster(Wallet3, { nodeClass });
     assertEquals(cluster.do('[["pay",2],["visit"],["pay",3]]@1'), [2, 1, 5]);
     assertEquals(cluster.write({ value: '[["pay",1],["pay",-1]]@1' }).data, '{"amount":-100}');

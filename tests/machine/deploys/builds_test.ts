@@ -52,7 +52,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     undefined,
   ]] as const;
   for (const [what, canary, release] of pairs) {
-    Deno.test(`an abandoned canary with ${what} neither completes a majority nor converts, ${mode}`, async () => {
+    Deno.test(`an abandoned canary with ${what} neither counts towards a majority nor migrates, ${mode}`, async () => {
       const cluster = filled();
       cluster.deploy(build(canary, wrong), "A");
       cluster.deploy(build(release), "B");
@@ -66,7 +66,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  Deno.test(`a canary that lacks the steps of its version does not switch without them, ${mode}`, () => {
+  Deno.test(`a canary build that lacks its version's migration steps does not skip them, ${mode}`, () => {
     const cluster = filled();
     cluster.deploy(wallet2With({ data: [], calls: {} }, "canary"), "A");
     cluster.deploy(build("release"), "BC");
@@ -118,7 +118,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertConverted(cluster);
   });
 
-  Deno.test(`a version without steps takes effect with different builds, unless it changes calls, ${mode}`, () => {
+  Deno.test(`a version with no migration takes effect across builds, unless it changes calls, ${mode}`, () => {
     const cluster = filled();
     for (const [list, version] of [[{ pay: {} }, 1], [{}, 2]] as const) {
       for (const name of "AB") cluster.deploy(wallet2With({ data: [], calls: list }, name), name);
@@ -134,7 +134,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, `${ALL_WELL}older_file`);
   });
 
-  Deno.test(`if each host has its own hash, any may migrate once all have the version, ${mode}`, async () => {
+  Deno.test(`if each node's source hash differs, any may migrate once all have the version, ${mode}`, async () => {
     const cluster = filled();
     for (const [hash, name] of NAMES.entries()) {
       assertEquals(cluster.data.version, 1);
@@ -148,7 +148,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
-  Deno.test(`three builds do not migrate if one of them has a buildId, ${mode}`, async () => {
+  Deno.test(`three different builds do not migrate if one of them has a buildId, ${mode}`, async () => {
     const cluster = filled();
     for (const [name, id] of Object.entries({ A: 1, B: 2, C: "c" })) cluster.deploy(build(id), name);
     assertEquals(cluster.stored("payments"), EUROS);

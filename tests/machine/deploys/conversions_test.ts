@@ -49,7 +49,7 @@ Deno.test("a call follows several renames, also if two commands swap their names
   assertEquals(cluster.do('["say",1]@2'), "unknown_name");
 });
 
-Deno.test("a command that others are merged into serves its old callers only if it is listed", () => {
+Deno.test("after commands are merged, old callers of the target work only if `calls` lists it too", () => {
   const say = { as: "typeOf", argument: String };
   assertEquals(clusterWith({ 2: { say } }).do('["typeOf",1]@1'), "outdated_call");
   assertEquals(clusterWith({ 2: { say, typeOf: { as: "typeOf" } } }).do('[["say",1],["typeOf",1]]@1'), [

@@ -27,7 +27,7 @@ Deno.test("the calls of a version must be an object", () => {
   }
 });
 
-Deno.test("an entry of calls has only a name and two functions", () => {
+Deno.test("an entry of `calls` is refused unless its `as` is a name and its conversions are functions", () => {
   const convert = () => 1;
   for (
     const add of [undefined, true, "card", convert, { as: 1 }, { argument: "x" }, { answer: 1 }, { result: convert }]
@@ -36,7 +36,7 @@ Deno.test("an entry of calls has only a name and two functions", () => {
   }
 });
 
-Deno.test("an entry of calls must lead to a call of the build", () => {
+Deno.test("an entry of `calls` is refused unless it resolves to a command or query of the build", () => {
   const lists: object[] = [{ ad: {} }, { put: { as: "ad" } }, { "queries.add": {} }, { valueOf: {} }];
   for (const list of lists) assertRefused(history({ 2: list }), "leads to no command or query");
   assertRefused(history({ 2: { put: { as: "add" } }, 3: { put: {} } }), '"put" in the calls of version 3 leads');
@@ -44,7 +44,7 @@ Deno.test("an entry of calls must lead to a call of the build", () => {
   load(history({ 2: { put: {} }, 3: { put: { as: "add" } } }));
 });
 
-Deno.test("a conversion must say whether it is for the command or the query of one name", () => {
+Deno.test("a conversion for a name that is both a command and a query must say which it is for", () => {
   assertRefused(history({ 2: { card: { answer: () => 1 } } }), 'write "commands.card" or "queries.card"');
   load(history({ 2: { card: {} } }));
 });
@@ -68,7 +68,7 @@ Deno.test("eachTimer cannot be combined with a renaming of its command in the sa
   }
 });
 
-Deno.test("eachTimer takes a former name only if calls has it", () => {
+Deno.test("eachTimer accepts a command's former name only if `calls` lists the rename", () => {
   const steps = { 2: eachTimer("put", () => 1) };
   assertRefused(history({}, steps), 'needs the command "put"');
   load(history({ 3: { put: { as: "add" } } }, steps));

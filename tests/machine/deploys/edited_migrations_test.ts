@@ -23,7 +23,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     return cluster;
   };
 
-  Deno.test(`other kinds, targets, numbers or orders of steps are reported, and calls go on, ${mode}`, async () => {
+  Deno.test(`changing the steps of a migration that has run is reported, and calls still work, ${mode}`, async () => {
     const cluster = migrated();
     const edits = [[payments, walk("visits", () => {})], [payments, payments], [payments], [visits, payments]];
     for (const [position, steps] of edits.entries()) {
@@ -33,7 +33,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
-  Deno.test(`a migration that is fixed or emptied is not reported, ${mode}`, async () => {
+  Deno.test(`fixing or emptying a migration that has already run causes no warning, ${mode}`, async () => {
     const cluster = migrated();
     for (const migrations of [{ 2: [each("payments", () => 0), visits] }, { 2: [] }]) {
       cluster.deploy(buildWith(migrations), "A");
@@ -41,7 +41,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
-  Deno.test(`a migration that is deleted is not reported, ${mode}`, async () => {
+  Deno.test(`deleting a migration that has already run causes no warning, ${mode}`, async () => {
     const cluster = migrated(buildWith({ 2: [payments, visits], 3: [] }));
     cluster.deploy(buildWith({ 3: [] }), "A");
     await assertSeen(cluster, ALL_WELL);
@@ -62,7 +62,7 @@ Deno.test("a new cluster records the migrations of its first build", async () =>
   await assertSeen(cluster, EDITED);
 });
 
-Deno.test("any steps pass if the stored layout has no record of those that have run", async () => {
+Deno.test("edited migration steps cause no warning if the stored layout has no record of past steps", async () => {
   const cluster = new DeployCluster(Original);
   cluster.putRows({ "_machine/.layout": '{"indexes":{},"unfilled":[],"steps":[]}' });
   cluster.deploy(buildWith({ 2: [visits] }));

@@ -5,7 +5,7 @@ import { DeployCluster } from "./deploy_cluster.ts";
 import { StrictWallet2, Wallet1, Wallet2, Wallet3 } from "./wallets.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`after the switch, a repeat gets the kept answer only in its caller's version, ${mode}`, () => {
+  Deno.test(`after an upgrade, a repeated call gets the stored answer only in its own version, ${mode}`, () => {
     const cluster = new DeployCluster(Wallet1, { nodeClass });
     assertEquals(cluster.do('["pay",1]@1', "A", "bound"), 1);
     assertEquals(cluster.do('["pay",1]', "A", "unbound"), 2);
@@ -22,7 +22,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.stored("payments"), [100, 100]);
   });
 
-  Deno.test(`the answer of a converted call is kept as its caller got it, ${mode}`, () => {
+  Deno.test(`a converted call's idempotent answer is stored in its caller's version, ${mode}`, () => {
     const cluster = new DeployCluster(Wallet3, { nodeClass });
     for (const name of NAMES) assertEquals(cluster.do('["pay",1]@1', name, "old"), 1);
     assertEquals(cluster.do('["deposit",{"cents":100}]@3', "A", "old"), "key_answered");
@@ -43,7 +43,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.do('["visit"]@1', "B", "k"), 1);
   });
 
-  Deno.test(`a call that is too new or too old does not use up its key, ${mode}`, () => {
+  Deno.test(`a call of too new or too old a version does not use up its idempotency key, ${mode}`, () => {
     const cluster = new DeployCluster(Wallet1, { nodeClass });
     assertEquals(cluster.do('["pay",100]@2', "A", "k"), "unavailable");
     cluster.deploy(StrictWallet2, "AB");

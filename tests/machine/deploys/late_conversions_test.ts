@@ -77,7 +77,7 @@ function withUnversionedTimers(): Wallets {
   return cluster;
 }
 
-Deno.test("a late conversion converts the timer of the old version, and not that of the new one", async () => {
+Deno.test("a call conversion added after the deploy converts only the timers of the old version", async () => {
   const cluster = withForgottenConversion();
   const { timers } = cluster.ask('[".timers"]') as { timers: { call: unknown }[] };
   assertEquals(timers.map(({ call }) => call), [["pay", 1], ["pay", 100]]);
@@ -86,7 +86,7 @@ Deno.test("a late conversion converts the timer of the old version, and not that
   assertEquals(cluster.finalPayments(), [100, 100]);
 });
 
-Deno.test("a late conversion covers a backup, also after a further version and a rollback", async () => {
+Deno.test("a call conversion added later applies to a restored backup, even after further deploys", async () => {
   const cluster = withForgottenConversion();
   cluster.switchTo(successorOf(FORGETFUL));
   const other = new Wallets(successorOf(CORRECT));
@@ -97,7 +97,7 @@ Deno.test("a late conversion covers a backup, also after a further version and a
   assertEquals(other.finalPayments(), [100, 100]);
 });
 
-Deno.test("a timer waits if a corrected list is deleted after the next version", async () => {
+Deno.test("an old timer waits, and is reported, if the next build drops the conversion that it needs", async () => {
   const cluster = withForgottenConversion();
   cluster.switchTo(successorOf(CORRECT));
   cluster.switchTo(machine({ ...WALLET_1, versions: { 3: { calls: {} } } }));
@@ -105,7 +105,7 @@ Deno.test("a timer waits if a corrected list is deleted after the next version",
   assertEquals(cluster.finalPayments(), [100]);
 });
 
-Deno.test("a late conversion covers the saved timers of a machine without a cluster", () => {
+Deno.test("a call conversion added later applies to the saved timers of a standalone machine", () => {
   const forgetful = migrate(new Forgetful2(), { version: 1, timers: [[1000, "pay", 1]] });
   forgetful.do("later", [1000, "pay", 100]);
   const wallet = new Wallet2();
@@ -114,7 +114,7 @@ Deno.test("a late conversion covers the saved timers of a machine without a clus
   assertEquals(wallet.ask("balance"), 200);
 });
 
-Deno.test("a timer without a version is reported until the operator states it", async () => {
+Deno.test("a timer without a version is reported until the operator sets one with .timers.retry", async () => {
   const cluster = withUnversionedTimers();
   cluster.switchTo(Wallet2);
   await assertSeen(cluster, REPORTED, "timers of pay");
@@ -128,7 +128,7 @@ Deno.test("a timer without a version is reported until the operator states it", 
   assertEquals(cluster.finalPayments(), [100, 100]);
 });
 
-Deno.test("the report on a timer without a version outlasts a further version, and ends with the timer", async () => {
+Deno.test("a timer without a version stays reported after another upgrade, until it has run", async () => {
   const cluster = withUnversionedTimers();
   await assertSeen(cluster, ALL_WELL);
   cluster.switchTo(successorOf(CORRECT));
@@ -151,7 +151,7 @@ Deno.test("a failed timer without a version is reported, and stays failed when i
   assertEquals(cluster.stored("payments"), [100]);
 });
 
-Deno.test("a timer without a version is reported after a restore into a younger cluster, where its ID is ahead", async () => {
+Deno.test("a timer without a version is reported after a restore into a cluster at a lower instance", async () => {
   const cluster = new Wallets(Wallet1);
   for (let count = 0; count < 30; count++) cluster.command("visit");
   cluster.putUnversionedTimer(1);
@@ -175,7 +175,7 @@ async function assertNotReported(cluster: Wallets, second: Version): Promise<voi
 }
 
 for (const [how, [second, deploy]] of Object.entries(CORRECT_DEPLOYS)) {
-  Deno.test(`a timer without a version is not reported if the switch ${how}`, async () => {
+  Deno.test(`a timer without a version is not reported if the version switch ${how}`, async () => {
     const cluster = new Wallets(Wallet1);
     cluster.putUnversionedTimer(1);
     cluster.putSwitch(deploy);
@@ -183,7 +183,7 @@ for (const [how, [second, deploy]] of Object.entries(CORRECT_DEPLOYS)) {
   });
 }
 
-Deno.test("a timer without a version is not reported if it is younger than the switch", async () => {
+Deno.test("a timer without a version is not reported if it was scheduled after the upgrade", async () => {
   const cluster = new Wallets(Wallet2);
   cluster.putSwitch();
   cluster.putUnversionedTimer(100);

@@ -61,7 +61,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     return cluster;
   };
 
-  Deno.test(`calls and indexes of other collections go on, and closed calls change nothing, ${mode}`, () => {
+  Deno.test(`a walk that declares its collections blocks only calls that touch them, ${mode}`, () => {
     const cluster = halted();
     for (const [position, name] of NAMES.entries()) {
       assertEquals(cluster.do('["add","logins"]', name), null);
@@ -79,7 +79,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(uses, ["cards", "comments"]);
   });
 
-  Deno.test(`a repair lets the walk finish, and then its waiting timers and watches, ${mode}`, async () => {
+  Deno.test(`after a repair, a halted walk finishes, and waiting timers and watches resume, ${mode}`, async () => {
     const cluster = halted();
     const live = watch(cluster, "found", ["comments", "comment"]);
     for (const name of ["cards", "logins"]) cluster.command("addLater", name);
@@ -94,7 +94,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
-  Deno.test(`a walk gets the timers only if it declares them, and then none runs meanwhile, ${mode}`, async () => {
+  Deno.test(`a walk can schedule timers only with timers: true, which pauses all timers, ${mode}`, async () => {
     const schedule: Visit = (_db, _item, { now }, timers) => timers.schedule(now, "add", "logins");
     await assertSeen(halted(splitting(schedule, NARROW)), HALTED, "add timers: true");
     const cluster = halted(splitting(fail, { ...NARROW, timers: true }));
@@ -116,7 +116,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  Deno.test(`a fix cannot add a collection that a later each has begun to convert, ${mode}`, async () => {
+  Deno.test(`a fixed walk cannot use a collection that a later each() has begun to convert, ${mode}`, async () => {
     const later = each("logins", (text: string) => `${text}!`);
     const cluster = halted(splitting(logIn, NARROW, later));
     cluster.command("add", "logins");
@@ -127,7 +127,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
-  Deno.test(`a build with narrower uses does not open a half-filled collection, ${mode}`, () => {
+  Deno.test(`a half-migrated collection stays blocked if a new walk no longer declares it, ${mode}`, () => {
     const cluster = halted(splitting(fail, WIDE));
     cluster.deploy(Halting);
     assertEquals(cluster.do('["add","logins"]'), "unavailable");

@@ -5,7 +5,7 @@ import { MachineCluster, NAMES } from "../machine_cluster.ts";
 import { observe } from "../operator_view.ts";
 import { CENTS, Euros } from "../shops.ts";
 
-Deno.test("a switch that does not fit the disks names the nodes that are short of space", async () => {
+Deno.test("a migration that does not fit on the disks names the nodes that are short of space", async () => {
   const cluster = new MachineCluster(Euros);
   cluster.command("fill", 5);
   const data = each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) }));

@@ -79,7 +79,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
-  Deno.test(`a later eachTimer waits for the conversion that a timer lacks, ${mode}`, () => {
+  Deno.test(`a later version's eachTimer waits until an earlier missing conversion is deployed, ${mode}`, () => {
     const cluster = withTimer(30_000);
     const third = { data: eachTimer("pay", (cents: number) => cents + 1), calls: {} };
     const buildWith = (calls: MachineVersion["calls"]) =>

@@ -124,7 +124,7 @@ const STOPPED = "BC ready, status fails: unfit_file";
 const addTax = (order: Order) => ({ ...order, tax: 0 });
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`a required field stops the deploy at its first node, which runs no call, ${mode}`, async () => {
+  Deno.test(`a new required field stops the deploy at its first node, which runs no call, ${mode}`, async () => {
     const First = release("first");
     const cluster = Shop.with(First, nodeClass as never);
     cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
@@ -162,7 +162,7 @@ Deno.test("a new node runs no call while it checks the items, even before the fi
   assertEquals(cluster.put(20), "first");
 });
 
-Deno.test("a stopped node becomes ready without a restart once the items are corrected", async () => {
+Deno.test("a node whose schema rejects stored items becomes ready once they are corrected", async () => {
   const cluster = Shop.with(release("first"), undefined, 2);
   cluster.deploy(release("next", { checks: WITH_TAX }), "A");
   cluster.put(0, { tax: 1 });
@@ -231,7 +231,7 @@ Deno.test("only the proposer checks a written item, unless a member has another 
   assertEquals(validationsOfPut(), 1);
 });
 
-Deno.test("nodes with one build find the misfit of a restore, and see that a command has corrected it", async () => {
+Deno.test("nodes report a restored item that violates the schema, until a command corrects it", async () => {
   const cluster = Shop.with(release("first", { buildId: "1" }));
   cluster.run(3000);
   cluster.load({ ...cluster.backUp(), "_machine/orders/#a0": "{}" });
@@ -274,7 +274,7 @@ Deno.test("a new collection deploys and rolls back, and its items are then repor
   await cluster.roll(release("later", { more: { tags: collection() } }));
 });
 
-Deno.test("nodes that all get a build that does not fit serve, and report it", async () => {
+Deno.test("if all nodes get a build whose schema rejects stored items, they serve and report it", async () => {
   const cluster = Shop.with(release("first"));
   cluster.Machine = release("hurried", { checks: WITH_TAX });
   cluster.restart(NAMES);
@@ -282,7 +282,7 @@ Deno.test("nodes that all get a build that does not fit serve, and report it", a
   assertEquals(cluster.ask('["count"]'), ["hurried", 6]);
 });
 
-Deno.test("stopped nodes serve while no old node runs, and stop again when one is back", async () => {
+Deno.test("nodes whose schema rejects stored items serve only while no node with the old build runs", async () => {
   const First = release("first");
   const cluster = Shop.with(First);
   cluster.deploy(release("hurried", { checks: WITH_TAX }), "AB");
@@ -293,7 +293,7 @@ Deno.test("stopped nodes serve while no old node runs, and stop again when one i
   await assertSeen(cluster, "C ready, status fails: unfit_file");
 });
 
-Deno.test("the first node checks the result of a pending each, before the version takes effect", async () => {
+Deno.test("the first upgraded node validates the output of each() before the new version takes effect", async () => {
   const withStep = (label: string, convert: (order: Order) => Order) =>
     release(label, { checks: WITH_TAX, versions: { 2: { data: each("orders", convert), calls: {} } } });
   const cluster = Shop.with(release("first"));
@@ -313,7 +313,7 @@ Deno.test("the first node checks the result of a pending each, before the versio
 });
 
 for (const options of [undefined, { uses: [] }]) {
-  Deno.test(`a walk ${options ? "with" : "without"} uses deploys with new schemas, which are checked after it`, async () => {
+  Deno.test(`items are checked against a new schema after a walk ${options ? "with" : "without"} uses`, async () => {
     const data = walk<Order, number>("orders", ({ orders }, [id, order]) => {
       if (id !== 5) orders!.set(id, addTax(order));
     }, options);
@@ -323,7 +323,7 @@ for (const options of [undefined, { uses: [] }]) {
   });
 }
 
-Deno.test("a check pauses after a hundred misfits, and goes on once they are gone", async () => {
+Deno.test("the schema check pauses after 100 invalid items, and resumes once they are deleted", async () => {
   const bulk = (label: string, checks: Checks) => {
     const { commands, ...parts } = partsOf(label, { checks });
     const range = (from: number, to: number) => Array.from({ length: to - from }, (_, step) => from + step);
@@ -346,7 +346,7 @@ Deno.test("a check pauses after a hundred misfits, and goes on once they are gon
   await assertSeen(cluster, STOPPED, "an item (_machine/orders/#c399");
 });
 
-Deno.test("a check names its items to the crash guard only after a crash, and halts at a fatal one", async () => {
+Deno.test("the schema check records each item only after a crash, and halts at one that ends the process", async () => {
   const announced = new Set<string>();
   const guardWith = (hasSuspects: boolean, fatal?: string): CallGuard => ({
     hasSuspects,
@@ -373,7 +373,7 @@ Deno.test("a build that has skipped a version reports the missing migration", as
   await assertSeen(cluster, "BC ready, status fails: migration_mistake", "put version 2 into versions");
 });
 
-Deno.test("a stopped rename runs no call after a partition, and does not pass while the last old node is down", async () => {
+Deno.test("a build that renames a collection stays blocked after a partition or an old node's outage", async () => {
   const First = release("first");
   const Hurried = release("hurried", { name: "sales" });
   const cluster = Shop.with(First);
@@ -391,7 +391,7 @@ Deno.test("a stopped rename runs no call after a partition, and does not pass wh
   assertEquals((await observe(cluster)).ready, "C");
 });
 
-Deno.test("a build that has long served beside a dead peer stops the next one that does not fit", () => {
+Deno.test("a build that violates the schema is stopped even if a peer has been down since an earlier deploy", () => {
   const cluster = Shop.with(release("next", { checks: { ...FIRST, state: isText } }));
   cluster.put(0, { state: "paid" });
   cluster.run(2000);
@@ -425,13 +425,13 @@ Deno.test("embedded nodes without a buildId migrate the restored data of an olde
   assertEquals(cluster.stored("orders").map((order) => (order as Order).tax), Array(11).fill(0));
 });
 
-Deno.test("a command whose item does not fit is a bug, which its node logs", () => {
+Deno.test("a command that writes an item violating the schema fails as a bug, which its node logs", () => {
   const cluster = Shop.with(release("first"));
   assertEquals(cluster.put(0, { state: "lost" }), "machine_failed");
   assertEquals(cluster.logged("state is invalid").filter((line) => /mistake.*put: /.test(line)).length, 1);
 });
 
-Deno.test("a peer that has yet to list its collections is no reason to report a rename, or to pass one", async () => {
+Deno.test("a node waits for a peer's list of collections before it decides whether one was renamed", async () => {
   const cluster = Shop.with(release("next", { more: { notes: collection() } }));
   cluster.do('["note"]');
   await cluster.roll(release("reverted"));

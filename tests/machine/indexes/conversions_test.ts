@@ -23,7 +23,7 @@ function assertConverted(replica: MachineReplica, count: number): void {
   assertEquals(replica.ask(["count", "converted"]), count);
 }
 
-Deno.test("an index follows a restore that changes only the marker of an item", () => {
+Deno.test("an index is updated if a restore changes only whether an item is marked as converted", () => {
   const replica = afterFirstPage();
   replica.do("move", [3, "todo"]);
   assertConverted(replica, 4);
@@ -31,7 +31,7 @@ Deno.test("an index follows a restore that changes only the marker of an item", 
   assertConverted(replica, 5);
 });
 
-Deno.test("an index follows pages of another build that write no item, and a restore that takes them back", () => {
+Deno.test("an index is updated if another build's migration page writes no item, and if a restore undoes it", () => {
   const replica = afterFirstPage();
   const [, layout] = replica.store.rows.get(LAYOUT_KEY)!;
   for (const [endsAtOnce, converted] of [[true, 4], [false, 1]] as const) {

@@ -43,7 +43,7 @@ Deno.test("counting an index does not read its items", () => {
   assert(keys.weight < 3000, `the command has a weight of ${keys.weight}`);
 });
 
-Deno.test("the steps of a migration count what earlier ones have left, in a unit test and in a cluster", () => {
+Deno.test("count() in a migration step sees the writes of earlier steps, in a unit test and in a cluster", () => {
   const Next = machine({
     ...NOTES,
     versions: {

@@ -44,7 +44,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "ABC ready, nothing fails: ", "board, version 1");
   });
 
-  Deno.test(`a function is changed on a majority and rolled back without a failed call, ${mode}`, () => {
+  Deno.test(`an index function is changed on a majority and rolled back with no failed call, ${mode}`, () => {
     const cluster = filled(20);
     rollUnderLoad(cluster, boardWith({ keyOf: (column) => taking(10)(column).replace("todo", "open") }), ["C", "A"]);
     assertEquals(readAt(cluster, "A", "count", "open"), 20);
@@ -69,7 +69,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(readAt(cluster, name, "count", "todo"), 398);
   });
 
-  Deno.test(`no call fails while each renames an indexed field, ${mode}`, () => {
+  Deno.test(`no call fails while an each() migration renames an indexed field, ${mode}`, () => {
     const cluster = filled(40);
     const migration = each("cards", ({ column }: Card) => (spend(5), { lane: column }));
     let answersDuringConversion = 0;
@@ -83,7 +83,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.everywhere("count", "todo"), 40);
   });
 
-  Deno.test(`an index answers as soon as a walk has given the items its field, ${mode}`, async () => {
+  Deno.test(`an index answers as soon as a walk() migration has added its field to the items, ${mode}`, async () => {
     const cluster = filled(20);
     const migration = walk<Card>("cards", ({ cards }, [id, { column }]) => cards!.set(id, { lane: column }));
     cluster.Machine = boardWith({ field: "lane", migration });

@@ -49,7 +49,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   };
   const before = (Next: MachineCluster["Machine"]) => withBadCard(new MachineCluster(Board, { nodeClass }), Next);
 
-  Deno.test(`a function that throws on an old item makes its node unready until the rollback, ${mode}`, async () => {
+  Deno.test(`an index function that throws on an old item keeps its node unready until rollback, ${mode}`, async () => {
     const cluster = before(Throwing);
     cluster.restart(["A"]);
     await assertSeen(cluster, "BC ready, status fails: index_failed", "cards.byColumn", BAD_KEY, "private", "--repair");
@@ -65,7 +65,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
-  Deno.test(`an item of the last old node fails the new nodes' index until its repair, ${mode}`, async () => {
+  Deno.test(`an item written by the last old node fails the new nodes' index until repaired, ${mode}`, async () => {
     const cluster = new MachineCluster(Board, { nodeClass });
     cluster.command("fill", 5);
     const [old = "C"] = cluster.masters;
@@ -78,7 +78,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertRepairHelps(cluster);
   });
 
-  Deno.test(`if a function throws on all nodes, they stay ready, and a command can change the item, ${mode}`, async () => {
+  Deno.test(`if an index throws on all nodes, they stay ready, and a command can fix the item, ${mode}`, async () => {
     const cluster = before(Throwing);
     cluster.restart(NAMES);
     await assertSeen(cluster, "ABC ready, status fails: index_halted", BAD_KEY);
@@ -140,7 +140,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(readAt(cluster, "A", "of", "ann"), [0]);
   });
 
-  Deno.test(`a function that loops halts only its index, until the item is repaired, ${mode}`, async () => {
+  Deno.test(`an index function that loops halts only its index, until the item is repaired, ${mode}`, async () => {
     const cluster = withBadCard(new LoopingCluster(Board, { nodeClass }), onBadCard(() => spend(Infinity)));
     cluster.isArmed = true;
     cluster.restart(["A"]);
@@ -150,7 +150,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertRepairHelps(cluster);
   });
 
-  Deno.test(`a query is not blamed if the function loops on an item that a peer has just written, ${mode}`, () => {
+  Deno.test(`a query is not blamed if an index function loops on an item just written by a peer, ${mode}`, () => {
     const cluster = new LoopingCluster(Board, { nodeClass });
     const [old = "A"] = cluster.masters;
     const name = old === "B" ? "C" : "B";
@@ -167,7 +167,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(callAt(cluster, old, "query", "count", "bad").answer, 1);
   });
 
-  Deno.test(`a function that has ended the process does not run on that item until its repair, ${mode}`, async () => {
+  Deno.test(`an index function that crashed the process skips that item until it is repaired, ${mode}`, async () => {
     const announced = new Set<string>();
     const fatal = new Set<string>();
     let running = "";

@@ -53,7 +53,7 @@ function interruptAfter(operations: number, run: () => void): boolean {
   return operations < 0;
 }
 
-Deno.test("a scan of marked items leaves the index intact, before whichever operation it is interrupted", () => {
+Deno.test("an index stays intact wherever a scan of items awaiting indexing is interrupted", () => {
   let operations = 0;
   for (let wasInterrupted = true; wasInterrupted; operations++) {
     const replica = new MachineReplica(new Scores()).migrate();
@@ -70,7 +70,7 @@ Deno.test("a scan of marked items leaves the index intact, before whichever oper
   assert(operations > 50, `only ${operations} points were tried`);
 });
 
-longTest("scans and slices that the real time limit interrupts leave the index intact", () => {
+longTest("an index stays intact when the real time limit interrupts scans and background indexing", () => {
   const random = new Random(1);
   const replica = new MachineReplica(new Scores()).migrate();
   const index = replica.indexes.all[0]!;

@@ -4,7 +4,7 @@ import { LoopingCluster, MachineCluster, spend } from "../machine_cluster.ts";
 import { assertSeen } from "../operator_view.ts";
 import { Board, boardWith, readAt, troublesOf } from "./boards.ts";
 
-Deno.test("an index returns by itself once its function stops throwing, and few items are tried until then", async () => {
+Deno.test("a failed index recovers once its function stops throwing, and retries few items until then", async () => {
   const cluster = new MachineCluster(Board);
   cluster.command("fill", 100);
   cluster.command("move", [0, "bad"]);
@@ -32,7 +32,7 @@ Deno.test("an index returns by itself once its function stops throwing, and few 
   await assertSeen(cluster, "ABC ready, nothing fails: ");
 });
 
-Deno.test("a function that blocks its node before it throws is not tried again for a minute", () => {
+Deno.test("an index function that blocks its node before it throws is not retried for a minute", () => {
   const cluster = new LoopingCluster(Board);
   cluster.command("fill", 1);
   cluster.run(100);

@@ -201,7 +201,7 @@ class Model {
   }
 }
 
-sampledTest("scans, counts and live queries agree with a full scan, whatever happens between slices", (scale) => {
+sampledTest("index scans, counts and live queries agree with a full scan, whatever happens while indexing", (scale) => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= scale(3, 60); seed++) {
     const model = new Model(new Random(seed), seen);

@@ -8,7 +8,7 @@ import { watch } from "../watch.ts";
 import { Board, boardWith, callAt } from "./boards.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`applying an entry runs no index function, and a slice then runs it once for each item, ${mode}`, () => {
+  Deno.test(`index functions run once per item in the background, not while an entry is applied, ${mode}`, () => {
     const cluster = new MachineCluster(Board, { nodeClass });
     let calls = 0;
     cluster.Machine = boardWith({ keyOf: (column) => (calls++, column) });
@@ -47,7 +47,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("a live count notices an item that has left and returned between two slices", () => {
+Deno.test("a live count notices an item that leaves and returns before background indexing runs", () => {
   const replica = new MachineReplica(new Board()).migrate();
   replica.do("fill", 3);
   replica.indexes.finish();
@@ -58,7 +58,7 @@ Deno.test("a live count notices an item that has left and returned between two s
   assert(replica.slice(10).some((key) => reads.ranges.some(({ start, end }) => start <= key && key < end)));
 });
 
-Deno.test("a scan waits for a slice if more items are marked than it may compute", () => {
+Deno.test("a scan is refused until background indexing has run if too many items await indexing", () => {
   const replica = new MachineReplica(new Board()).migrate();
   replica.indexes.finish();
   replica.do("fill", 5);
