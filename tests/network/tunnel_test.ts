@@ -26,19 +26,19 @@ longTest("doctor finds a tunnel that drops large packets, and does not take loss
       .map(({ text }: Finding) => /from (.*) reach node (.)/.exec(text)!.slice(1).join(" > "));
   };
 
-  await t.step("between nodes", async () => {
+  await t.step("doctor reports a tunnel between nodes", async () => {
     await putBehindTunnel(3, [1, 2]);
     assertEquals(await paths(), ["C > A", "C > B", "A and B > C"]);
   });
   for (const host of SERVERS) await hosts.heal(host);
-  await t.step("between the client and the nodes", async () => {
+  await t.step("doctor reports a tunnel between the client and the nodes", async () => {
     await putBehindTunnel(CLIENT, SERVERS);
     const { stdout } = await cluster.paxos("status");
     assertMatch(stdout, /node A answers small requests/);
     assert(!/no node answers|does not answer/.test(stdout), stdout);
     assertEquals(await paths(), ["this host > A", "this host > B", "this host > C"]);
   });
-  await t.step("small calls pass", async () => {
+  await t.step("small calls work through the tunnel", async () => {
     for (
       const line of ["kv put flag on --ttl 60", "kv get flag", "kv list", "lease list", "quota", "elect a --key job"]
     ) {
@@ -47,12 +47,12 @@ longTest("doctor finds a tunnel that drops large packets, and does not take loss
       assertEquals(code, 0, `${line}: ${stderr}`);
     }
   });
-  await t.step("the advice works", async () => {
+  await t.step("lowering the MTU, as advised, clears the report", async () => {
     for (const host of ALL) await hosts.shell(host, "ip link set eth0 mtu 1280");
     await cluster.healthy();
     assertEquals(await paths(), []);
   });
-  await t.step("random loss", async () => {
+  await t.step("random packet loss is not reported as a tunnel", async () => {
     for (const percent of [5, 15, 30]) {
       for (const host of ALL) {
         await hosts.heal(host);
