@@ -15,7 +15,7 @@ function assertViolates(rule: string, run: () => unknown): void {
   assertThrows(run, Error, `invariant violated: ${rule}`);
 }
 
-Deno.test("a stage that takes a slice without having a position violates an invariant", () => {
+Deno.test("a transfer stage that accepts changes before it has a position violates an invariant", () => {
   class ContinuesAnything extends Stage {
     protected override continues = () => true;
   }

@@ -24,7 +24,7 @@ function overwrite(sizes: Sizes): { pageWeight: number; isRestored: boolean } {
   return { pageWeight, isRestored: loaded.contents.digest.sum === sweep.contents.digest.sum };
 }
 
-Deno.test("a short log writes smaller pages, unless the disk has no space for a history", () => {
+Deno.test("a short change log uses smaller pages of keys, unless the disk has no space for a history", () => {
   const sizes = { ...DEFAULT_SIZES, segment: 2000 };
   const short = overwrite(sizes);
   assert(short.isRestored);

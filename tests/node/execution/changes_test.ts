@@ -94,7 +94,7 @@ Deno.test("the oldest deletion in the history is delivered, and anything older i
   assertEquals(summary(ask(cluster, before)), ["gap"]);
 });
 
-Deno.test("the watcher of a quiet key gets no gap from other writes, also if its key changes between two requests", () => {
+Deno.test("writes to other keys cause no gap for a watcher, even if its key changes between two requests", () => {
   const cluster = clusterOf(0);
   const { revision } = transact(cluster, set("k"));
   const after = now(cluster);
@@ -124,7 +124,7 @@ for (
   });
 }
 
-Deno.test("a node that is behind the watcher waits, or says so, and repeats nothing", () => {
+Deno.test("a node that lags behind a watcher waits or answers busy, and repeats no change", () => {
   const cluster = clusterOf();
   cluster.isolate("C");
   const { revision } = transact(cluster, set("p/a", "1"));
@@ -137,7 +137,7 @@ Deno.test("a node that is behind the watcher waits, or says so, and repeats noth
   assertEquals(all.map(([, value]) => value), ["2"]);
 });
 
-Deno.test("a revision that the chain has skipped is a gap, also after a catch-up and a restart", () => {
+Deno.test("watching from a skipped revision reports a gap, also after a catch-up and a restart", () => {
   const cluster = clusterOf();
   const foreign = revisionAt(500);
   const waiting = ask(cluster, foreign);

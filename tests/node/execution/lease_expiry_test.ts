@@ -82,7 +82,7 @@ Deno.test("a key expires although outages keep recurring", () => {
   }
 });
 
-longTest("one entry a minute keeps the age of any number of long leases, and none is needed without them", () => {
+longTest("one entry per minute records the age of all long leases, and none is written without leases", () => {
   const cluster = new VirtualCluster({ nodeClass: FollowingNode });
   for (let index = 0; index < 50; index++) transact(cluster, { op: "grant", lease: `l${index}`, ttlMs: HOUR_MS });
   const before = cluster.chain.size;

@@ -16,7 +16,7 @@ function nodeWithLeases(): LeaseNode {
   return node;
 }
 
-Deno.test("a renewal times one lease, and puts and the lease clock time none", () => {
+Deno.test("a renewal recomputes one lease's deadline, and puts and lease clock ticks recompute none", () => {
   const node = nodeWithLeases();
   node.run(30_000);
   node.visits.total = 0;
@@ -43,7 +43,7 @@ Deno.test("the remaining time counts down from the TTL, and a restart can only r
   assertEquals(remaining(), 0);
 });
 
-Deno.test("a restarted node times its leases in bounded steps, and sees what changes meanwhile", () => {
+Deno.test("a restarted node computes lease deadlines in bounded steps, and sees concurrent changes", () => {
   const node = nodeWithLeases();
   node.run(40_000);
   node.restart();
@@ -55,7 +55,7 @@ Deno.test("a restarted node times its leases in bounded steps, and sees what cha
   assert(node.visits.mostPerStep < 1100);
 });
 
-Deno.test("leases that change during a catch-up are timed, whether or not the history reaches back", () => {
+Deno.test("leases that change during a catch-up expire on time, with or without the change history", () => {
   for (const keepsHistory of [true, false]) {
     const node = nodeWithLeases();
     node.run(5000);
@@ -96,7 +96,7 @@ Deno.test("all holders get the grace after an outage, and their leases end after
   assertEquals(node.store.leases.size, 0);
 });
 
-Deno.test("expiries that fill an instance are proposed again, and take turns with updates that fill one", () => {
+Deno.test("lease expiries that each fill an instance alternate with large updates until all are applied", () => {
   const node = new LeaseNode();
   const value = "v".repeat(500_000);
   for (const lease of "abc") {
@@ -112,7 +112,7 @@ Deno.test("expiries that fill an instance are proposed again, and take turns wit
   assert(!kinds.join().includes("expiry,expiry"));
 });
 
-Deno.test("with many leases, the lease clock keeps few marks, and ages that are at most an eighth too low", () => {
+Deno.test("with many leases, the lease clock stays small, and underestimates ages by at most an eighth", () => {
   const clock = new LeaseClock();
   const random = new Random(1);
   const readings = [0];

@@ -26,7 +26,7 @@ Deno.test("a member that is down blocks no change of the quota", () => {
   assertEquals(cluster.node("B").state.quota, 5000);
 });
 
-Deno.test("a node that receives the store sends clients elsewhere", () => {
+Deno.test("a node redirects clients while it receives the store", () => {
   const cluster = clusterOf();
   for (const key of ["a", "b", "c", "d"]) cluster.propose("A", "x".repeat(700_000), { key });
   cluster.run(500);

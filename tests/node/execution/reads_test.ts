@@ -50,7 +50,7 @@ Deno.test("a pending read needs a quorum of the new members after a membership c
   assertEquals(answers(node, "B", { type: "position", poll, ...position }), ["value null"]);
 });
 
-Deno.test("a late answer from a replaced host does not displace its successor's", () => {
+Deno.test("a late poll answer from a replaced host does not overwrite that of its replacement", () => {
   const node = begin(ReplicatedValue);
   const poll = node.membership.polls.begin(() => {});
   const answer = (voter: string, instanceNumber: number) => {

@@ -40,7 +40,7 @@ function start() {
   return { fetch, broadcast, streamedTo, lastIds: () => ids };
 }
 
-Deno.test("an abridged accept is encoded once for all peers", () => {
+Deno.test("an accept whose large values are streamed separately is encoded once for all peers", () => {
   const { broadcast, streamedTo } = start();
   // Its call is abridged, and its result still needs a stream.
   const commit: Operation = {
@@ -57,7 +57,7 @@ Deno.test("an abridged accept is encoded once for all peers", () => {
   assertEquals([...streamedTo], PEERS);
 });
 
-Deno.test("a slice is abridged only for the peer that has its update", () => {
+Deno.test("a state transfer message omits a large value only for the peer that already has it", () => {
   const { fetch, broadcast, lastIds } = start();
   const put: Operation = { kind: "put", session, key: "a", value: VALUE };
   broadcast(accept(1, put));

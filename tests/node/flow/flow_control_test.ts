@@ -37,7 +37,7 @@ function assertFlows(cluster: SlowCluster, isDone: () => boolean, wireMs: number
   cluster.links.sent.clear();
 }
 
-longTest("a large write and a refill take about their time on the wire, while small writes go on (A6)", () => {
+longTest("a large write and a state transfer run near link speed, while small writes continue (A6)", () => {
   for (const nodeClass of MODES) {
     for (const [names, latencyMs, blocksTcp] of [["ABC", 1], ["ABC", 50], ["ABCDE", 1], ["ABC", 1, true]] as const) {
       const cluster = new SlowCluster({ nodeClass, latencyMs, nodes: [...names] });
@@ -114,7 +114,7 @@ Deno.test("an accepted large value is chosen although its proposer is gone and i
   assert(valuesOf(cluster).every((value) => value === LARGE) && cluster.busiest < 1.5 * MB);
 });
 
-Deno.test("a retry continues the first attempt, and a peer that restarts gets the beginning again", () => {
+Deno.test("a retried large write resumes its upload, but starts over for a peer that has restarted", () => {
   for (const restarts of [false, true]) {
     const cluster = new SlowCluster();
     cluster.crash("C");
@@ -206,7 +206,7 @@ Deno.test("the window recovers when the round trip grows for another reason than
   }
 });
 
-Deno.test("an update that was forgotten while its accept waited for a save can still be fetched", () => {
+Deno.test("a large update can still be fetched after its accept has waited 35 s for a save", () => {
   const cluster = new SlowCluster();
   let isPrepared = false, hasHung = false;
   lose(cluster, (from, to, message) => {

@@ -3,7 +3,7 @@ import { fromStreamText, toStreamText } from "../../../src/node/flow/stream_text
 import { swapAscii } from "../../../src/system/platform/bytes.ts";
 import { assertEquals } from "../../assert.ts";
 
-Deno.test("swapping bytes gives the same stream as replacing characters, and each reads the other's", () => {
+Deno.test("the byte-based and string-based stream encoders give the same output, and decode each other's", () => {
   const random = new Random(1);
   const pieces = ['"', "`", "\\", "^", "a", "\0", "\n", "¢", "Ü", "€", "😀", "\ud800", "\udc00", "\ufeff", "\ufffd"];
   const text = () => Array.from({ length: random.below(6) }, () => random.pick(pieces)).join("");

@@ -97,7 +97,7 @@ Deno.test("a bootstrap is repeated with another cluster ID if its only node lose
   assertEquals(clusterIds(cluster).map((id) => id === lost), [false]);
 });
 
-Deno.test("a node that a delayed heartbeat has left alone in a cluster chooses nothing, and reports it (M4, M13)", () => {
+Deno.test("a node bootstrapped alone by a delayed heartbeat chooses nothing, and reports it (M4, M13)", () => {
   const cluster = newCluster();
   allowTwoChains(cluster);
   start(cluster, "ABC", ON_REQUEST);
@@ -140,7 +140,7 @@ Deno.test("a delayed heartbeat from before the bootstrap does not let two empty 
   assertEquals(clusterIds(cluster), []);
 });
 
-Deno.test("an empty node that hears each member while it is empty, but never all at once, creates no cluster (M4)", () => {
+Deno.test("an empty node creates no cluster if it sees every member empty, but at different times (M4)", () => {
   const cluster = newCluster({ nodes: [..."ABCDE"], founded: true });
   choose(cluster, "A", "x");
   cluster.wipe("E");
@@ -187,7 +187,7 @@ for (const waitForAll of [false, true]) {
   });
 }
 
-Deno.test("a late member that loses its disk does not vote again beside a member that never saw it run (M3, M4)", () => {
+Deno.test("a late member that loses its disk cannot form a quorum with one that never saw it (M3, M4)", () => {
   const cluster = newCluster();
   cluster.writeSiblingFiles();
   start(cluster, "BC");
@@ -203,7 +203,7 @@ Deno.test("a late member that loses its disk does not vote again beside a member
   assertEquals([voters(cluster), putsOf(cluster.chain.get(2))[0]?.value], ["ABC", "Ann"]);
 });
 
-Deno.test("a sibling file from before the bootstrap is detected as an outdated copy (M10)", () => {
+Deno.test("a state file from before the bootstrap is detected as an outdated copy (M10)", () => {
   const cluster = newCluster();
   cluster.writeSiblingFiles();
   const copy = cluster.disks.get("C")!;

@@ -23,7 +23,7 @@ const WAYS: Record<string, (cluster: VirtualCluster) => void> = {
 
 for (const nodeClass of [FollowingNode, MasterNode]) {
   for (const [way, bootstrap] of Object.entries(WAYS)) {
-    Deno.test(`${nodeClass.name}: a bootstrap by ${way} fills every seat, despite lost heartbeats (M4)`, () => {
+    Deno.test(`${nodeClass.name}: a bootstrap by ${way} admits all members, despite lost heartbeats (M4)`, () => {
       for (let seed = 1; seed <= 5; seed++) {
         const cluster = newCluster({ nodeClass, seed });
         cluster.isLost = (_from, _to, message) => message.type === "hello" && cluster.random() < 0.5;
@@ -42,7 +42,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     });
   }
 
-  Deno.test(`${nodeClass.name}: two siblings choose a value, and the late third completes a quorum (M4)`, () => {
+  Deno.test(`${nodeClass.name}: two nodes on one host choose a value, and a late third can vote (M4)`, () => {
     for (const [first, second, late] of ["ABC", "CAB", "BCA"] as unknown as [string, string, string][]) {
       const cluster = newCluster({ nodeClass });
       cluster.writeSiblingFiles();
@@ -105,7 +105,7 @@ Deno.test("an empty node chooses nothing and answers no read, until its cluster 
   assertEquals(told.map(([answer]) => answer!.result), ["value", "proposed"]);
 });
 
-Deno.test("siblings in separate directories create one cluster once all of them run (M4)", () => {
+Deno.test("nodes on one host with separate directories create one cluster once all of them run (M4)", () => {
   const cluster = newCluster();
   for (const name of "ABC") cluster.writeSiblingFiles(name);
   start(cluster, "AB");
@@ -114,7 +114,7 @@ Deno.test("siblings in separate directories create one cluster once all of them 
   assertEquals([voters(cluster), clusterIds(cluster).length], ["ABC", 1]);
 });
 
-Deno.test("two siblings admit a third member that has a directory of its own", () => {
+Deno.test("two nodes that share a state directory admit a third member that has its own", () => {
   for (const order of ["ABC", "CAB", "ACB"]) {
     const cluster = newCluster();
     for (const names of ["AB", "C"]) cluster.writeSiblingFiles(names);
@@ -123,7 +123,7 @@ Deno.test("two siblings admit a third member that has a directory of its own", (
   }
 });
 
-Deno.test("two new siblings join the cluster of a third member that answers within a second (M4)", () => {
+Deno.test("two wiped nodes on one host join the cluster of a third that answers within a second (M4)", () => {
   const cluster = newCluster({ founded: true });
   cluster.run(1000);
   for (const name of "AB") cluster.wipe(name);
@@ -136,7 +136,7 @@ Deno.test("two new siblings join the cluster of a third member that answers with
   assertEquals([voters(cluster), clusterIds(cluster)], ["C", ["first"]]);
 });
 
-Deno.test("sibling files create no cluster with members that are no longer configured", () => {
+Deno.test("initial state files on one host create no cluster with members that are no longer configured", () => {
   const cluster = newCluster();
   cluster.writeSiblingFiles("AB");
   const founders = listOf(["A", "B", "D"]);

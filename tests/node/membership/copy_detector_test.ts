@@ -111,7 +111,7 @@ Deno.test("a node that votes for its own move still does after a restart (M16)",
   assert(cluster.node("A").membership.copies.isWaiting);
 });
 
-Deno.test("a moved disk and an unmoved one readmit a member that has lost its disk (M16)", () => {
+Deno.test("a node at a new address and one at its old address readmit a member that lost its disk (M16)", () => {
   const cluster = running();
   cluster.wipe("C");
   move(cluster, "A");

@@ -43,7 +43,7 @@ Deno.test("a silent peer's heartbeat expires, and heartbeats to it back off", ()
   );
 });
 
-Deno.test("members that have restarted ask a long-waiting applicant for its heartbeat", () => {
+Deno.test("restarted members promptly admit a node that has long been waiting to join", () => {
   const cluster = new VirtualCluster();
   cluster.isLost = (from, _to, message) => from === "D" && message.type === "join" && message.instead !== null;
   cluster.start("D", { join: true });

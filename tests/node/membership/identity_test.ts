@@ -100,7 +100,7 @@ function findLiveCluster(cluster: VirtualCluster, ...requests: (readonly object[
   assertEquals(requests.flat().map((answer) => Object(answer).outcome), requests.map(() => "unknown"));
 }
 
-Deno.test("updates that wait for a dead cluster do not reach the live one (M13)", () => {
+Deno.test("updates queued for a defunct cluster are not applied in the live one (M13)", () => {
   const cluster = misled(recreated().oldDisk);
   const steps = [{ op: "set", key: "x", value: "1" }] as const;
   findLiveCluster(
@@ -111,7 +111,7 @@ Deno.test("updates that wait for a dead cluster do not reach the live one (M13)"
   assertEquals(["", "x", "y"].map((key) => cluster.node("A").state.store.read(key)), ["new", null, null]);
 });
 
-Deno.test("a removal and a skip that wait for a dead cluster do not reach the live one (M13)", () => {
+Deno.test("a removal and an instance skip queued for a defunct cluster do not reach the live one (M13)", () => {
   const cluster = misled(recreated().oldDisk, "ABCEF");
   const { memory } = cluster.node("D").state.members.find("B")!;
   const timeoutMs = 60_000;
@@ -144,7 +144,7 @@ Deno.test("a request for another cluster is refused, and a client is told the ID
   assertEquals(Object(ask("+4", { clusterId: "other" })).cause, "other_cluster");
 });
 
-Deno.test("initial members that meet a node of an earlier cluster keep the seats that they were just given (M13)", () => {
+Deno.test("initial members that meet a node of an earlier cluster stay members of the new one (M13)", () => {
   const { oldDisk } = recreated();
   const cluster = new VirtualCluster({ founded: false });
   // Only A applies the first entry.
@@ -171,7 +171,7 @@ Deno.test("initial members that meet a node of an earlier cluster keep the seats
   choose(cluster, "B", "x");
 });
 
-Deno.test("a node that never voted leaves a dead cluster, also after a restart (M13)", () => {
+Deno.test("a node that never voted leaves a defunct cluster for the live one, also after a restart (M13)", () => {
   const cluster = misled(recreated().oldDisk);
   cluster.crash("D");
   cluster.heal();

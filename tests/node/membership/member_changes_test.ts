@@ -15,7 +15,7 @@ const reasonOf = ([answer]: Answers) => answer?.result === "refused" ? answer.re
 
 for (const nodeClass of [PlainNode, MasterNode]) {
   for (const pauseMs of [0, 10_000]) {
-    Deno.test(`${nodeClass.name}: two starts without volumes evict no intact disk, ${pauseMs} ms later (M14)`, () => {
+    Deno.test(`${nodeClass.name}: two nodes started without volumes rejoin with them ${pauseMs} ms later (M14)`, () => {
       const cluster = new VirtualCluster({ nodeClass });
       cluster.run(3000);
       const volumes = new Map(cluster.disks);
@@ -81,7 +81,7 @@ Deno.test("a member that answers without its disk does not count as live (M14)",
   assertEquals([wrong, right].flat().map(formatResult), ["refused", "chosen 1"]);
 });
 
-Deno.test("of two removals that are safe only alone, one is made (M14)", () => {
+Deno.test("of two removals that are each safe but unsafe together, only one is applied (M14)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D"] });
   cluster.crash("D");
   remove(cluster, "A", "B");
@@ -131,7 +131,7 @@ for (const [force, otherForce] of [[false, false], [false, true], [true, false],
   });
 }
 
-Deno.test("a forced removal that has timed out lends no force to a patient one (M14)", () => {
+Deno.test("a forced removal that has timed out does not make a pending unforced removal forced (M14)", () => {
   const cluster = new VirtualCluster();
   cluster.run(1000);
   cluster.isLost = (_from, _to, { type }) => type === "prepare" || type === "accept";

@@ -67,7 +67,7 @@ for (const [mode, nodeClass] of [["without a master", FollowingNode], ["with a m
     write(cluster, "A", "next");
   });
 
-  Deno.test(`of two recoveries, the one from the earlier copy stops, ${mode}`, () => {
+  Deno.test(`of two recovered clusters, the one made from the older state stops, ${mode}`, () => {
     const cluster = stopped(nodeClass, "A");
     for (const name of "BA") recover(cluster, name);
     for (const name of "AB") cluster.start(name, { join: true });
@@ -77,7 +77,7 @@ for (const [mode, nodeClass] of [["without a master", FollowingNode], ["with a m
   });
 }
 
-Deno.test("both sides report an old node with more than the recovery had, until it has joined (M19)", () => {
+Deno.test("an old node with writes that the recovery lacks is reported on both sides until it joins (M19)", () => {
   const cluster = stopped(FollowingNode, "A");
   recover(cluster, "A");
   for (const name of "AB") cluster.start(name, { join: true });
@@ -88,7 +88,7 @@ Deno.test("both sides report an old node with more than the recovery had, until 
   assertEquals(losses(cluster, "A"), []);
 });
 
-Deno.test("members that joined later end the old cluster too, after a restart and without the recovered node", () => {
+Deno.test("old nodes also stop when they meet a later member of the recovered cluster, even after a restart", () => {
   const cluster = stopped();
   recover(cluster, "A");
   cluster.start("A");
@@ -100,7 +100,7 @@ Deno.test("members that joined later end the old cluster too, after a restart an
   assertEquals([...cluster.retired.keys()], ["C"]);
 });
 
-Deno.test("of two recoveries from equal copies exactly one stops, and a grown cluster outranks a later copy", () => {
+Deno.test("of two equal recovered clusters one stops, and one that has added members beats one with newer data", () => {
   const equal = stopped();
   for (const name of "AB") recover(equal, name);
   for (const name of "AB") equal.start(name, { join: true });
@@ -117,7 +117,7 @@ Deno.test("of two recoveries from equal copies exactly one stops, and a grown cl
   assertStringIncludes(grown.retired.get("B")!, "and the old instances from");
 });
 
-Deno.test("a second recovery from an old copy ends the first one's cluster, instead of yielding to it", () => {
+Deno.test("a second recovery from an old state file stops the nodes of the first recovered cluster", () => {
   const cluster = stopped();
   const from = saved(cluster, "A");
   recover(cluster, "A");
@@ -132,7 +132,7 @@ Deno.test("a second recovery from an old copy ends the first one's cluster, inst
   assertStringIncludes(cluster.retired.get("B")!, "may have lost writes");
 });
 
-Deno.test("a recovery at another address stops no node, even while the node of its name is down (M19)", () => {
+Deno.test("a node recovered at another address stops no old node, even while its original is down (M19)", () => {
   const cluster = stopped();
   recover(cluster, "A", { address: "elsewhere" });
   cluster.start("A", { address: "elsewhere" });
@@ -142,7 +142,7 @@ Deno.test("a recovery at another address stops no node, even while the node of i
   write(cluster, "B", "next");
 });
 
-Deno.test("a recovery at an address that only the configuration has stops no node, but reports it", () => {
+Deno.test("a node recovered at a configured but non-member address stops no old node, and reports that", () => {
   const cluster = stopped();
   recover(cluster, "A", { address: "retired" });
   cluster.start("A", { address: "retired" });
@@ -153,7 +153,7 @@ Deno.test("a recovery at an address that only the configuration has stops no nod
   assertEquals(cluster.retired.size, 0);
 });
 
-Deno.test("a recovery stops no node while its name is still heard in the old cluster", () => {
+Deno.test("a recovered node stops no old node while the original of its name is still running", () => {
   const cluster = new VirtualCluster();
   write(cluster, "A", "first");
   cluster.run(3000);

@@ -43,7 +43,7 @@ function withUnfilledSeat(): VirtualCluster {
   return cluster;
 }
 
-Deno.test("nobody votes in a seat that 0.9 left unfilled until a majority has admitted its node (M3)", () => {
+Deno.test("a 0.9 member that never ran cannot vote until a majority has admitted it (M3)", () => {
   const cluster = withUnfilledSeat();
   choose(cluster, "A", "x");
   cluster.crash("B");

@@ -39,7 +39,7 @@ function largestEntry({ chain }: VirtualCluster, from = 0): number {
 
 const count = ({ trace }: VirtualCluster, pattern: RegExp) => trace.filter((line) => pattern.test(line)).length;
 
-longTest("on a slow link a queue lets entries grow, in both modes and with clients on all nodes", () => {
+longTest("on a slow link, entries grow while updates queue, with or without a master", () => {
   const cases = [[FollowingNode, "A", 5.5], [FollowingNode, "ABC", 4], [MasterNode, "", 5.5]] as const;
   for (const [nodeClass, names, gain] of cases) {
     const cluster = distant({ nodeClass });
@@ -105,7 +105,7 @@ longTest("entries grow only as far as the bandwidth allows, and shrink with it",
   assert(largestEntry(cluster, instanceNumber) < MAX_DATAGRAM_BYTES);
 });
 
-longTest("with grown entries, writes resume within a second of the leader's crash, and grow on with two nodes", () => {
+longTest("with large entries, writes resume within a second of the leader's crash, and stay fast on two nodes", () => {
   const cluster = distant();
   const clients = new ClosedLoop(cluster, ["A", "B", "C"], 200, VALUE);
   cluster.run(3000);
@@ -132,7 +132,7 @@ longTest("a restarted node catches up while entries are at their largest, even i
   }
 });
 
-longTest("writes go on when TCP is blocked under a grown entry, and speed up when it opens, in both modes", () => {
+longTest("writes continue if TCP is blocked while entries are large, and speed up when it reopens", () => {
   for (const nodeClass of [FollowingNode, MasterNode]) {
     const cluster = distant({ nodeClass });
     const clients = new ClosedLoop(cluster, [cluster.masters[0] ?? "A"], 60, VALUE);

@@ -53,12 +53,12 @@ Deno.test("writes with a stale revision share an entry even after a plain write 
   assertEquals(entryOf(withHeldLock(), [{ key: "lock", value: "" }, stale, stale]).length, 3);
 });
 
-Deno.test("a write waits for the entry after a failed condition, and one that depends on it does not overtake it", () => {
+Deno.test("a write after a failing conditional write to its key waits for the next entry, as do later ones", () => {
   const loser = LOSERS["another value"];
   assertEquals(entryOf(withHeldLock(), [loser, loser, { key: "lock", value: "x" }, loser]).length, 2);
 });
 
-Deno.test("a release overtakes the contenders for its lock, but neither its holder's writes nor if it fails", () => {
+Deno.test("a lock's release overtakes queued contenders unless it would fail, but never its holder's writes", () => {
   const order = (...commands: Command[]) => entryOf(withHeldLock(), commands).map(({ session }) => session[1]).join();
   const contender = LOSERS["a held lock"];
   const releaseBy = (ifLease: string) => transaction(set("lock", "", { ifLease }));
@@ -70,7 +70,7 @@ Deno.test("a release overtakes the contenders for its lock, but neither its hold
   assertEquals(order(contender, transaction(set("lock", "x".repeat(100), { ifLease: "holder" }))), "0");
 });
 
-Deno.test("a condition on a state machine's key may succeed, because a timer can run first", () => {
+Deno.test("a condition on a state machine's key is not predicted to fail, because a timer can run first", () => {
   const guarded = transaction({ op: "check", key: "_machine/jobs/1", ifExists: true }, set("data"));
   assertEquals(entryOf(new Replica(), [guarded, guarded]).length, 1);
 });
@@ -115,7 +115,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-Deno.test("writes that were sure to fail do not follow a slow command into a later instance", () => {
+Deno.test("writes predicted to fail are batched anew if a slow command delays them to a later instance", () => {
   const Slow = machine({
     name: "slow",
     timeLimitMs: 5000,

@@ -10,7 +10,7 @@ function advance(cluster: VirtualCluster, via: string, instanceNumber: number): 
 }
 
 for (const nodeClass of [FollowingNode, MasterNode]) {
-  Deno.test(`${nodeClass.name}: a skip moves all nodes forward, never back, and loses no waiting update (M15)`, () => {
+  Deno.test(`${nodeClass.name}: an instance skip moves all nodes only forward, and loses no update (M15)`, () => {
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(1000);
     const via = cluster.masters[0] ?? "A";

@@ -30,7 +30,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     return { cluster, write };
   };
 
-  Deno.test(`${nodeClass.name}: a burst stops at the ceiling, and a deletion frees space at once (A7)`, () => {
+  Deno.test(`${nodeClass.name}: a burst of writes stops at the disk limit, and a deletion frees space (A7)`, () => {
     const { cluster, write } = start({ A: 35_000, B: 35_000, C: 1e9 });
     const burst = [..."ABCABCABC"].map((name, index) =>
       send(cluster, proposal({ value: null, steps: [set(`k${index}`)] }), cluster.masters[0] ?? name)
@@ -47,7 +47,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertEquals([write({ op: "delete", key: "k", prefix: true }), write(set("new"))], ["chosen", "chosen"]);
   });
 
-  Deno.test(`${nodeClass.name}: growth in small steps is reported at once, however often the host measures`, () => {
+  Deno.test(`${nodeClass.name}: gradual growth of the store is reported to peers between heartbeats`, () => {
     const { cluster, write } = start({ A: 1e9, B: 1e9, C: 1e9 });
     const step = 2 * cluster.node("A").sizes.segment;
     // A periodic heartbeat would report it too, so all of this happens between two.
@@ -86,7 +86,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     for (const name of "ABC") assertEquals(expect(cluster, "proposed", send(cluster, request, name)).cause, "no_room");
   });
 
-  Deno.test(`${nodeClass.name}: one short node refuses growth only while the quorum needs it`, () => {
+  Deno.test(`${nodeClass.name}: a node with a full disk blocks growth only if the quorum needs it`, () => {
     const { cluster, write } = start({ A: 0, B: 1e9, C: 1e9 });
     assertEquals(write(set("a")), "chosen");
     cluster.crash("C");
@@ -95,7 +95,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertMatch(transact(cluster, set("b")).text!, /, or start C$/);
   });
 
-  Deno.test(`${nodeClass.name}: far past a ceiling, locks have a limited reserve that large values cannot use`, () => {
+  Deno.test(`${nodeClass.name}: on a full disk, locks have a limited reserve that large values cannot use`, () => {
     const { cluster, write } = start({ A: 0, B: 1e9, C: 1e9 });
     write(set("ballast", "x".repeat(200_000)), set("a"), set("job", "9"));
     cluster.crash("C");
@@ -120,7 +120,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertEquals(cluster.node("A").execution.health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
   });
 
-  Deno.test(`${nodeClass.name}: without working space, only large writes are refused, even overwrites`, () => {
+  Deno.test(`${nodeClass.name}: without disk space for a large entry, only large writes are refused`, () => {
     const limits = { entryBytes: 50_000 };
     const { cluster, write } = start({ A: 1e9, B: 1e9, C: 1e9 }, "heap", limits);
     const large = set("large", "x".repeat(30_000));
@@ -131,7 +131,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     assertEquals([write(set("a")), write({ op: "delete", key: "large" })], ["chosen", "chosen"]);
   });
 
-  Deno.test(`${nodeClass.name}: nothing is refused while a member would misreport the cause`, () => {
+  Deno.test(`${nodeClass.name}: no write is refused for space while a member does not report its space`, () => {
     assertEquals(start({ A: 0, B: 0 }).write(set("a")), "chosen");
   });
 }

@@ -67,7 +67,7 @@ longTest("all nodes name the replica that a majority outvotes, and never another
   }
 });
 
-longTest("a cluster that is neither quiet nor busy outvotes a replica long before the 1,024th instance", () => {
+longTest("under moderate load, a corrupt replica is outvoted long before the 1,024th instance", () => {
   const cluster = running();
   corrupt(cluster, "C");
   for (let count = 0; count < 300; count++) {
@@ -213,7 +213,7 @@ Deno.test("a divergence outlasts a stopped node, and ends when the states are eq
   assertEquals([codes(cluster), await probes(cluster)], [[[], []], [200, 200]]);
 });
 
-Deno.test("an outvoted replica completes no majority for two others that differ", () => {
+Deno.test("an outvoted replica does not break the tie if the other two diverge", () => {
   const cluster = withOutvotedC();
   corrupt(cluster, "B", withValue("other"));
   cluster.run(15_000);
@@ -233,7 +233,7 @@ Deno.test("the log reports a divergence once, although writes go on", () => {
   assertEquals(lines.map((line) => line.split(",")[0]), ["the replicas have diverged"]);
 });
 
-Deno.test("the findings name only the outvoted replica, and do not recover from it", () => {
+Deno.test("doctor names only the outvoted replica, and never advises recovering from it", () => {
   const { nodes } = withOutvotedC();
   const reports = nodes.toReversed().map(({ name, execution: { health } }) => ({ name, status: health.status(null) }));
   assertEquals(findingsOf(reports, {}).map(({ node, next }) => [node, next]), [

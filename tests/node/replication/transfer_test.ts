@@ -195,7 +195,7 @@ Deno.test("a delayed page does not undo the changes that have overtaken it (S12)
   assertEquals([added, stage.contents!.rows.get("b")![1], stage.cursor], [[true, true, false], "new", "kb"]);
 });
 
-Deno.test("a donor does not answer a receiver that is ahead of it, or that is fetching another cluster (S12)", () => {
+Deno.test("a transfer's source ignores a receiver that is ahead of it or fetches another cluster (S12)", () => {
   const cluster = filled();
   const { instanceNumber, state: { clusterId } } = cluster.node("A");
   const isAnswered = (of: string, since: number) => {
@@ -289,7 +289,7 @@ Deno.test("late answers to repeated requests do not multiply a transfer", () => 
   assert(held.length >= 3 && count.paged < 1.1 * KEYS, `${held.length} answers, ${count.paged} keys`);
 });
 
-Deno.test("a node that keeps trailing stops collecting changes, and starts a copy", () => {
+Deno.test("a node that keeps lagging stops collecting changes, and copies the whole store instead", () => {
   const stage = new Stage("first", 1);
   const value = "x".repeat(1_000_000);
   for (let at = 1; stage.upTo !== null; at++) {

@@ -3,7 +3,7 @@ import { BRIEF_ID, hasQuorum } from "../../../src/protocol/requests.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
-Deno.test("brief surveys of a large cluster fit in a packet, and together name all members", () => {
+Deno.test("each brief status response of a large cluster fits in a packet, and together they name all members", () => {
   const nodes = [..."0123456"].map((digit) => `a-member-with-a-rather-long-name-${digit}`);
   const cluster = new VirtualCluster({ nodes });
   const survey = (number: number) => {

@@ -16,7 +16,7 @@ function levelOf(usage: StoreUsage, host: Partial<HostLimits>): string {
   return capacityOf(usage, undefined, { ...UNKNOWN, ...host }).map(({ level }) => level).join();
 }
 
-Deno.test("an empty store on any small host is a notice, and a warning comes before the resource is exhausted", () => {
+Deno.test("a small host gets a notice while its store is empty, and a warning before a resource runs out", () => {
   for (const limit of [64 * MB, 150 * MB, 400 * MB]) {
     for (const resource of ["heapBytes", "memoryBytes", "diskBytes"]) {
       assertEquals(levelOf(usageOf(0), { [resource]: limit }), "notice");
@@ -29,7 +29,7 @@ Deno.test("an empty store on any small host is a notice, and a warning comes bef
   assertEquals(levelOf(usageOf(100 * MB), {}), "");
 });
 
-Deno.test("a small quota needs memory for load, whose lack is only a notice until it is measured", () => {
+Deno.test("too little memory for a small quota under load is a notice, and a warning once it has run out", () => {
   const small = (bytes: number, quota: number) => ({ ...usageOf(bytes * MB), maxBytes: quota * MB, quota: quota * MB });
   const shortageOf = (usage: StoreUsage, limit: number) =>
     shortagesOf("A", capacityOf(usage, undefined, { ...UNKNOWN, memoryBytes: limit * MB }))[0]!;
@@ -60,7 +60,7 @@ Deno.test("indexes count towards the heap and the memory, grow with the store, a
   assertEquals(reportOf("diskBytes", 50 * MB), reportOf("diskBytes", 0));
 });
 
-Deno.test("an empty node is warned of the store that it receives", () => {
+Deno.test("an empty node gets a warning if the store that it is receiving nearly fills its heap", () => {
   const { quota: _, ...empty } = usageOf(0);
   const transfer = { from: "B", keys: 0, bytes: 0, totalKeys: 1e6, totalBytes: 310 * MB, instancesBehind: 0 };
   const shortages = shortagesOf(
@@ -82,7 +82,7 @@ Deno.test("the log names each shortage once, even if the store hovers at its thr
   assertEquals(kinds, ["notice", "trouble", "trouble"]);
 });
 
-Deno.test("the pages of the executable do not count against a small host's memory, but nothing more", () => {
+Deno.test("only the executable's own pages are excluded from a small host's memory use", () => {
   const mayGrow = (other: number, live: number) =>
     spareInMemory(331 * MB, other * MB, { liveBytes: live * MB, weight: 60 * MB }, 60 * MB) > 0;
   assertEquals([mayGrow(100, 120), mayGrow(100, 130), mayGrow(0, 170)], [true, false, false]);
@@ -129,11 +129,11 @@ Deno.test("a disk of 7 times the quota has space for a full store", () => {
   }
 });
 
-Deno.test("an empty store reports its ceiling for small values, because peers may learn a higher one too late", () => {
+Deno.test("an empty store on a 56 MB disk reports over 8 MB of space for small values", () => {
   assertEquals(spareOn(56 * MB, 0, 310) > 8 * MB, true);
 });
 
-Deno.test("a tiny disk, or one with large values, keeps the working space for overwrites", () => {
+Deno.test("a tiny disk, or one with large values, refuses growth to keep space for overwrites", () => {
   assertEquals([spareOn(10 * MB, MB, 2000) > 0, spareOn(42 * MB, 3 * MB, MB) > 0], [false, false]);
   assertEquals([310, MB].map((longest) => spareOn(56 * MB, 6 * MB, 310, longest) > 0), [true, false]);
 });

@@ -103,7 +103,7 @@ Deno.test("a node whose updates are left out of all decisions is stalled", () =>
   assertEquals(cluster.observe(DETECTION_MS, write), ["B"]);
 });
 
-Deno.test("a stall that left nothing to decide ends without clients, and is logged and diagnosed", () => {
+Deno.test("a stall is logged and diagnosed, and ends by itself once nothing is left to decide", () => {
   const cluster = new Observed();
   const changes: string[] = [];
   const log = new ClusterLog(cluster.node("A"), (change) => changes.push(change));

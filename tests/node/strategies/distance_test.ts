@@ -100,7 +100,7 @@ Deno.test("a vote that overtakes its accept causes no snapshot", () => {
   ]);
 });
 
-Deno.test("a master names no learners, even if updates are forwarded to it (L6)", () => {
+Deno.test("followers send their votes only to a master, even for updates that they have forwarded (L6)", () => {
   const { cluster, sent } = apart({ nodeClass: MasterLease(StableLeader(PlainNode)) });
   const master = cluster.node(cluster.masters[0]!);
   const { name, instanceNumber, peers: [peer] } = master;
@@ -176,7 +176,7 @@ Deno.test("a request that times out at an isolated leader has no effect when its
   }
 });
 
-Deno.test("a leader does not accept a write alone because of the heartbeats of a node that has lost its disk", () => {
+Deno.test("a leader without a quorum accepts no write despite heartbeats from a node that lost its disk", () => {
   const { cluster } = apart();
   cluster.crash("B");
   cluster.crash("C");
@@ -188,7 +188,7 @@ Deno.test("a leader does not accept a write alone because of the heartbeats of a
   assertEquals(cluster.node("A").paxos.acceptor.acceptedValue, null);
 });
 
-Deno.test("a follower of an idle leader proposes a skip itself, without a duel", () => {
+Deno.test("a follower of an idle leader proposes an instance skip itself, without dueling", () => {
   const { cluster, sent } = apart();
   cluster.run(1000);
   const answers = cluster.request("B", { operation: "advance", instanceNumber: 1e6, requestId: "+", timeoutMs: 5000 });
@@ -227,7 +227,7 @@ Deno.test("a leader that never pauses does not starve a follower behind a one-wa
   checkOneWayCuts("ABC", 50, true);
 });
 
-repeatedTest("a one-way cut starves no follower with other disks, five nodes, or without keepsLeader", () => {
+repeatedTest("a one-way cut starves no follower at any disk speed, with five nodes, or without keepsLeader", () => {
   for (const nodes of ["ABC", "ABCDE"]) {
     for (const saveMs of [20, 50, 100]) for (const keeps of [true, false]) checkOneWayCuts(nodes, saveMs, keeps);
   }
@@ -249,7 +249,7 @@ Deno.test("a node proposes an occasional command itself, so that one that loops 
   assertEquals([write(cluster, "B"), sent[0], write(cluster, "B")], [40, "prepare BA", 20]);
 });
 
-Deno.test("the leader stays if all disks are equally slow", () => {
+Deno.test("the leader does not change if all disks are equally slow", () => {
   const { cluster, sent } = apart({ latencyMs: 0.5 }, (cluster) => cluster.saveMs = 40);
   for (let count = 0; count < 5; count++) write(cluster, "A");
   assertEquals([..."BCBC"].map((name) => write(cluster, name)), [41, 41, 41, 41]);
@@ -258,7 +258,7 @@ Deno.test("the leader stays if all disks are equally slow", () => {
 
 const warnings = ({ trace }: VirtualCluster) => trace.filter((line) => line.includes("what else uses its disk"));
 
-Deno.test("restarted nodes do not count as fast before they have saved", () => {
+Deno.test("no disk is reported as slow compared with restarted nodes that have not saved yet", () => {
   const { cluster } = apart({ latencyMs: 0.5 }, (cluster) => cluster.saveMs = 30);
   for (let count = 0; count < 5; count++) write(cluster, "A");
   for (const name of "BC") {

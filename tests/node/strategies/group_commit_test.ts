@@ -85,7 +85,7 @@ Deno.test("a leader stops waiting for clients that have left before a follower t
   assertEquals([...new Set(events)], ["wakes up to group commit"]);
 });
 
-Deno.test("a few clients never wait for each other", () => {
+Deno.test("with only a few clients, the leader never delays a write to fill an entry", () => {
   const cluster = local();
   new ClosedLoop(cluster, ["A", "B", "C"], 6);
   cluster.run(100);

@@ -36,7 +36,7 @@ function assertAnswered(cluster: VirtualCluster, answers: Answers, withinMs: num
   assertEquals(answers[0]?.result, result);
 }
 
-Deno.test("a spare follower saves and answers once for many accepts, and needs no snapshot", () => {
+Deno.test("a follower outside the quorum saves and answers once for many accepts, and needs no snapshot", () => {
   for (const nodes of [["A", "B", "C"], ["A", "B", "C", "D", "E"]]) {
     const { cluster, leader, quick, spare, count, lag } = busy({ nodes });
     assert(!cluster.runUntil(() => lag() > 26, 100));
@@ -50,7 +50,7 @@ Deno.test("a spare follower saves and answers once for many accepts, and needs n
   }
 });
 
-Deno.test("a silent quorum delays one write by a few milliseconds", () => {
+Deno.test("a crashed follower in the thrifty quorum delays only one write, by a few milliseconds", () => {
   const { cluster, quick, writer, count } = busy();
   const rate = writer.rate(50);
   cluster.crash(quick);
@@ -58,7 +58,7 @@ Deno.test("a silent quorum delays one write by a few milliseconds", () => {
   assertEquals(count("wakes up to thrifty"), 1);
 });
 
-Deno.test("a slow follower leaves the quorum although it answers in time", () => {
+Deno.test("a slow follower is replaced in the thrifty quorum although it answers in time", () => {
   const { cluster, quick, writer } = busy();
   const rate = writer.rate(50);
   cluster.delayMs = (_, to) => to === quick ? 2 : 0.1;
@@ -66,7 +66,7 @@ Deno.test("a slow follower leaves the quorum although it answers in time", () =>
   assert(writer.rate(50) > 0.9 * rate);
 });
 
-Deno.test("a follower keeps up while it has a watcher, even of another key", () => {
+Deno.test("a follower outside the quorum does not lag while it has a watcher, even of another key", () => {
   const { cluster, spare, lag } = busy();
   const node = cluster.node(spare);
   const cancel = node.execution.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
@@ -77,12 +77,12 @@ Deno.test("a follower keeps up while it has a watcher, even of another key", () 
   assert(cluster.runUntil(() => lag() > 3, 1100));
 });
 
-Deno.test("a read at the spare follower does not wait for the next burst", () => {
+Deno.test("a read at a follower outside the quorum does not wait for the next batch of accepts", () => {
   const { cluster, spare } = busy();
   assertAnswered(cluster, cluster.get(spare, { key: "k0" }), 6, "value");
 });
 
-Deno.test("a follower that has missed an accept gets no more bursts", () => {
+Deno.test("a follower that has missed an accept gets later accepts at once, instead of in batches", () => {
   const { cluster, spare, lag } = busy();
   const missed = cluster.node(spare).instanceNumber + 3;
   cluster.isLost = (_, to, message) => to === spare && message.type === "accept" && message.instanceNumber === missed;
@@ -115,13 +115,13 @@ sampledTest("a busy master is replaced when its lease ends, even with Thrifty ad
   }
 });
 
-Deno.test("a write at the spare follower does not wait for the next burst", () => {
+Deno.test("a write at a follower outside the quorum does not wait for the next batch of accepts", () => {
   const { cluster, spare, count } = busy();
   assertAnswered(cluster, cluster.propose(spare, "x"), 6, "proposed");
   assertEquals(count("prepare"), 0);
 });
 
-Deno.test("either follower succeeds a thrifty leader without a retransmission", () => {
+Deno.test("either follower takes over from a crashed thrifty leader without a retransmission", () => {
   for (const role of ["quick", "spare"] as const) {
     const { cluster, leader, count, [role]: successor } = busy();
     cluster.crash(leader);
@@ -130,7 +130,7 @@ Deno.test("either follower succeeds a thrifty leader without a retransmission", 
   }
 });
 
-Deno.test("a spare follower answers a prepare that has overtaken its burst", () => {
+Deno.test("a follower outside the quorum answers a prepare that arrives before its delayed accepts", () => {
   const { cluster, leader, quick, spare } = busy();
   cluster.isLost = (from, to, { type }) => type === "snapshot" || (from === spare && to === leader);
   const { instanceNumber } = cluster.node(leader);
@@ -156,7 +156,7 @@ Deno.test("a status during a stream of writes hears from every peer at once", ()
   assertAnswered(cluster, cluster.request(leader, { operation: "status", requestId: "s", reach: true }), 10, "status");
 });
 
-Deno.test("nothing is held without load, on slow links, or for a follower that has not allowed it", () => {
+Deno.test("accepts are not delayed without load, on slow links, or for a follower that has not allowed it", () => {
   const arrangements: ((cluster: VirtualCluster, writer: ClosedLoop) => void)[] = [
     (_, writer) => writer.pauseMs = () => 60,
     (cluster) => cluster.delayMs = () => 30,

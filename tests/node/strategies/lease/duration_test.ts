@@ -49,7 +49,7 @@ Deno.test("followers wait out the master's lease after a restart (L12)", () => {
   assertWaitsForA(cluster);
 });
 
-Deno.test("a snapshot from a peer that knows no holder still tells how long to wait (L12)", () => {
+Deno.test("a snapshot from a peer that knows no lease holder still carries the lease duration (L12)", () => {
   const cluster = clusterWith(FollowingNode);
   cluster.propose("A", "saved", { key: "other" });
   cluster.run(100);
@@ -61,7 +61,7 @@ Deno.test("a snapshot from a peer that knows no holder still tells how long to w
   assert(cluster.node("B").leaseStatus().leaseWaitMs > 9000);
 });
 
-Deno.test("a successor takes over the stated duration, and renews with its own (L12)", () => {
+Deno.test("a successor inherits the master's lease duration, and renews with its own (L12)", () => {
   const cluster = clusterWith(MasterNode);
   cluster.run(100);
   cluster.fire("A", "leave");

@@ -18,7 +18,7 @@ Deno.test("a stopping master transfers its lease, and the successor writes in on
   assertEquals(answer.map(({ result }) => result), ["proposed"]);
 });
 
-Deno.test("a successor that misses its ticket acquires its own lease, without overlapping masters", () => {
+Deno.test("a successor that misses the handover message acquires its own lease, without overlapping masters", () => {
   const { cluster, master } = withMaster();
   cluster.isLost = (_from, _to, message) => "ticket" in message && message.type === "accept";
   cluster.fire(master, LEAVE);
@@ -26,7 +26,7 @@ Deno.test("a successor that misses its ticket acquires its own lease, without ov
   assert(cluster.runUntil(isHandedOver, 100));
 });
 
-Deno.test("a master transfers its lease although a renewal is chosen after the ticket has arrived", () => {
+Deno.test("a master transfers its lease although a renewal is chosen during the handover", () => {
   const { cluster, master } = withMaster();
   cluster.saveMsOf.set(master, 10);
   cluster.propose(master, "x");

@@ -52,7 +52,7 @@ Deno.test("a node without --master confirms extensions", () => {
   assertComesToRest(cluster, master);
 });
 
-Deno.test("a master renews through the chain while a member is down, and rests when it is back", () => {
+Deno.test("a master renews through log entries while a member is down, and stops writing when it is back", () => {
   const { cluster, master, others } = idleCluster();
   cluster.crash(others[0]!);
   assertStaysMaster(cluster, master);
@@ -60,7 +60,7 @@ Deno.test("a master renews through the chain while a member is down, and rests w
   assertComesToRest(cluster, master);
 });
 
-Deno.test("a member that has missed extensions cannot free a restarted one from the lease (L13)", () => {
+Deno.test("a member that missed lease extensions cannot make a restarted one ignore the lease (L13)", () => {
   const { cluster, master, others: [missing, restarted] } = idleCluster();
   cluster.isolate(missing!);
   cluster.run(1.5 * WINDOW_MS);
@@ -71,7 +71,7 @@ Deno.test("a member that has missed extensions cannot free a restarted one from 
 });
 
 for (const skipped of [0, 1]) {
-  Deno.test(`only a voter's word ends the wait of a restarted node that skips ${skipped} instances (L13)`, () => {
+  Deno.test(`a restarted node that skips ${skipped} instances trusts only a voter's view of the lease (L13)`, () => {
     const { cluster, master, others: [name] } = idleCluster();
     cluster.crash(name!);
     if (skipped > 0) cluster.propose(master, "x");
@@ -133,7 +133,7 @@ Deno.test("an idle master keeps its lease in a latency spike while a member cann
   }
 });
 
-Deno.test("the poll of a new master binds the followers, although its number has been used before (L13)", () => {
+Deno.test("followers honour a new master's lease extension even if its poll number was used before (L13)", () => {
   const { cluster } = withMaster();
   const masterAfterFirstPoll = () => {
     let isConfirmed = false;
