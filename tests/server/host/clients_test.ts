@@ -2,7 +2,7 @@ import { diagnostic } from "../../../src/protocol/diagnostic.ts";
 import { Clients } from "../../../src/server/host/clients.ts";
 import { assertEquals } from "../../assert.ts";
 
-Deno.test("an oversized status loses its repeated advice before the client is sent to TCP", () => {
+Deno.test("an oversized status response first drops its advice, and only then asks the client to use TCP", () => {
   const troubles = [diagnostic("stalled", "A", "what", "x".repeat(1000))];
   const sentWithin = (maxBytes: number) => {
     const sent: unknown[] = [];

@@ -69,7 +69,7 @@ class Host {
   }
 }
 
-systemTest("two crashes refuse a call, but not other calls, other arguments or a query of that name", async () => {
+systemTest("a call is refused after two crashes, but not with other arguments or as a query", async () => {
   using host = new Host();
   host.dieIn(GOOD, BAD, "other");
   assert(!host.refuses(BAD));
@@ -91,7 +91,7 @@ systemTest("a call that completes between two crashes is never refused", async (
   }
 });
 
-systemTest("a refusal expires despite further kills, and lasts longer after another failed trial", async () => {
+systemTest("a crashing call's refusal expires despite other crashes, and grows if it crashes again", async () => {
   using host = new Host();
   host.dieIn(BAD);
   for (const minutes of [1, 10, 60]) {
@@ -116,7 +116,7 @@ systemTest("crashes with changing arguments suspend all calls of that name for a
   assert(!host.refuses(GOOD));
 });
 
-systemTest("a changed import or a restart lifts a refusal, and one more crash restores it", () => {
+systemTest("a changed import or a clean restart lets a crashing call run again, until its next crash", () => {
   using host = new Host();
   host.dieIn(BAD);
   host.write("helper.js", "fixed");
@@ -141,7 +141,7 @@ systemTest("a damaged marker file is ignored", () => {
   }
 });
 
-systemTest("a node without peers runs suspected calls one by one, and answers them all", async () => {
+systemTest("a single node runs calls suspected of a crash one at a time, and answers them all", async () => {
   using directory = temporaryDirectory("paxos-test-");
   const path = statePath(directory.path, "embedded", "A").replace(/json$/, "calls");
   const marks: string[] = [];
@@ -158,7 +158,7 @@ systemTest("a node without peers runs suspected calls one by one, and answers th
   }
 });
 
-systemTest("a suspected call is not blamed for an earlier call's promises, unless that keeps happening", async () => {
+systemTest("a call is not blamed for a crash in an earlier call's promises, unless that keeps happening", async () => {
   using host = new Host();
   host.dieIn(BAD);
   await host.dieInPromisesOf("other", GOOD);

@@ -8,7 +8,7 @@ const disk = (limitBytes: number, segmentBytes = 0) => {
   return { freeBytes: limitBytes - ownBytes, ownBytes, stateFileBytes: STATE_FILE_BYTES };
 };
 
-Deno.test("the history and the segments of one large overwrite leave a small disk the space for the next", () => {
+Deno.test("after a large overwrite, a small disk still has space for another one", () => {
   const storeBytes = 2_000_000;
   // A disk of 40 MB has 33.5 MB beside the reserve file.
   for (let limitBytes = 33_500_000; limitBytes < 120_000_000; limitBytes += 500_000) {

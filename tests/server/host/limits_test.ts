@@ -61,7 +61,7 @@ systemTest(
   },
 );
 
-systemTest("a watch parks on TCP, resumes after its node restarts, and is released on disconnect", async () => {
+systemTest("a watch waits on TCP, resumes after its node restarts, and is released on disconnect", async () => {
   await using servers = new Servers();
   await servers.start("A");
   const size = () => servers.running.get("A")!.node.execution.watchers.size;

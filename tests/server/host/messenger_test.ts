@@ -155,7 +155,7 @@ Deno.test("messages with another protocol are dropped without a reply, and repor
   assertEquals(fixture.socket.sent.map(([, port]) => port), [3], "a dropped message does not change the route");
 });
 
-Deno.test("a message that precedes the first heartbeat of a peer in the other mode is only a routine drop", async () => {
+Deno.test("a message from a peer in the other master mode is dropped quietly until its first heartbeat", async () => {
   const fixture = new Fixture([[from("B", sync, "shop", 2000), 2]], null, { allowsMixedMode: () => false });
   assertEquals(await fixture.run(), []);
   assertEquals(fixture.dropped, { "a node in another mode that has not introduced itself yet": 1 });

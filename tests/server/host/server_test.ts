@@ -260,7 +260,7 @@ systemTest("a busy leader announces its last decision before it stops", async ()
 });
 
 systemTest(
-  "a server keeps its leader unless every host is loopback, and always lets followers count votes",
+  "a server sets keepsLeader unless every host is loopback, and always sets followersCountVotes",
   async () => {
     for (const [host, keepsLeader] of [["127.0.0.1", false], ["localhost", false], ["b.example", true]] as const) {
       await using servers = new Servers();

@@ -63,7 +63,7 @@ Deno.test("a node that lags asks the cluster who owns a lease", async () => {
   for (const token of ["a", "twin"]) await assertRejects(() => renew(token), Error, "may not renew");
 });
 
-Deno.test("a step for a missing lease cannot reach one that is granted meanwhile", async () => {
+Deno.test("a transaction step on a missing lease cannot affect one granted meanwhile with that ID", async () => {
   const { reason } = await lagging().as("a").write([{ op: "revoke", lease: "soon" }], (_, [step]) => {
     assert(step?.op === "revoke" && step.lease !== "soon");
     return Promise.resolve({ outcome: "not_chosen", reason: `lease ${step.lease} has ended` });
@@ -137,7 +137,7 @@ Deno.test("the errors of a migration reach neither health checks nor redacted ev
   assert(!JSON.stringify(withoutValues("trouble", { text: failure })).includes("swordfish"));
 });
 
-Deno.test("a write that has waited for its turn is not sent once its token or its client is gone", async () => {
+Deno.test("a queued write is not sent if its token was removed or its client has disconnected", async () => {
   for (const loss of ["token", "client", "nothing"]) {
     const tokens = new TestTokens({ a: { write: [""] } });
     const store = pollsOf(new VirtualCluster().node("A"));

@@ -43,7 +43,7 @@ Deno.test("/changes answers with the change that woke it, without another reques
   assertEquals(await a.poll(() => a.write("new")), { value: "new", requests: 1 });
 });
 
-Deno.test("/changes asks its client if the node is outvoted", async () => {
+Deno.test("/changes rereads through the client if the local node is outvoted", async () => {
   using a = setUp();
   const found = await a.poll(() => {
     a.write("new");
@@ -52,18 +52,18 @@ Deno.test("/changes asks its client if the node is outvoted", async () => {
   assertEquals(found, ASKED_AGAIN);
 });
 
-Deno.test("/changes asks its client if that follows another cluster", async () => {
+Deno.test("/changes rereads through the client if the client follows another cluster", async () => {
   using a = setUp();
   a.client.clusterId = "another";
   assertEquals(await a.poll(() => a.write("new")), ASKED_AGAIN);
 });
 
-Deno.test("/changes asks its client if the decision counts an unsaved vote (S1)", async () => {
+Deno.test("/changes rereads through the client if the decision counts an unsaved vote (S1)", async () => {
   using a = setUp(["A"]);
   assertEquals(await a.poll(() => a.write("new")), ASKED_AGAIN);
 });
 
-Deno.test("/changes asks its client for a change from before its wait, whose save may be under way (S1)", async () => {
+Deno.test("/changes rereads through the client for an earlier change that may not be saved yet (S1)", async () => {
   using a = setUp();
   a.write("new");
   assertEquals(await a.poll(() => {}), ASKED_AGAIN);

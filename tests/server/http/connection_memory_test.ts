@@ -23,7 +23,7 @@ const usageOf = (bytes: number, quota = 256 * MB) => ({
   maxLeaseBytes: MB,
 });
 
-Deno.test("connections may use the memory that was added for them, and leave a small host enough for its store", () => {
+Deno.test("connections may use memory beyond the store's estimate, and get a limited share on a small host", () => {
   for (const added of [5000 * 68_000, 100_000 * 46_000]) {
     for (
       const [quota, keys, estimate] of [[16 * MB, 50_000, 240], [256 * MB, 825_000, 1115], [
@@ -75,7 +75,7 @@ Deno.test("doctor advises deleting keys only if the store is what uses the memor
   }
 });
 
-Deno.test("a fixed certificate gets the listener with Nagle's algorithm only on a host that needs the memory", () => {
+Deno.test("a fixed certificate uses the listener with Nagle's algorithm only if the host is short of memory", () => {
   const fixed = { cert: "", key: "", isFixed: true };
   const staysFixed = (surplus: number, files: number) => certificateFor(fixed, surplus, () => files) === fixed;
   for (const count of [1000, 40_000]) assert(staysFixed(count * 48_000, count + 100));

@@ -121,7 +121,7 @@ Deno.test("an answer that cannot be converted fails only its own read", async ()
   assert(await network.run(own.client.kv.get("k").catch((error) => error)) instanceof SyntaxError);
 });
 
-longTest("late reads leave a third of the node's table to other clients", async () => {
+longTest("unanswered HTTP reads leave a third of the node's read slots to other clients", async () => {
   using network = new VirtualNetwork({ A: () => null, B: () => null });
   using own = await setUp(network);
   own.local.script = () => null;

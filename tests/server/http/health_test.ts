@@ -101,7 +101,7 @@ async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = 
   return { health: new Health({ status } as unknown as PaxosClient, "A", false, clock), seen };
 }
 
-Deno.test("a transfer fails /healthz and /readyz only if it lasts, and the peers are probed once", async () => {
+Deno.test("a state transfer fails /healthz and /readyz only after 500 ms, and peers are probed once", async () => {
   for (const [transferMs, code, nowMs] of [[0, 200, 0], [100, 200, 100], [500, 200, 500], [501, 503, 500]] as const) {
     for (const check of ["healthz", "readyz"] as const) {
       const { health, seen } = await fetching(transferMs);
@@ -114,7 +114,7 @@ Deno.test("a transfer fails /healthz and /readyz only if it lasts, and the peers
   }
 });
 
-Deno.test("the votes of a probe count among the members of that time, if the transfer brings new ones", async () => {
+Deno.test("a readiness probe counts a quorum of the members at its start, even if a transfer adds one", async () => {
   const { health } = await fetching(100, ["A", "B"], ({ members }) => {
     if (members.length === 3) members.push({ name: "D" });
   });

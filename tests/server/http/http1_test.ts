@@ -135,7 +135,7 @@ for (const transport of TRANSPORTS) {
     );
   });
 
-  systemTest(`a ${transport} port asks for an expected body, and its 413 reaches a client that sends on`, async () => {
+  systemTest(`a ${transport} port sends 100 Continue, and its 413 reaches a client that keeps sending`, async () => {
     await using port = openPort(transport, echo);
     const client = await port.connect();
     await client.send(head("PUT /k", "Expect: 100-continue", "Content-Length: 3000000"));
@@ -144,7 +144,7 @@ for (const transport of TRANSPORTS) {
     assertEquals(summaryOf(await client.receive(/next >/)), "100 413 200 <GET /next >");
   });
 
-  systemTest(`a ${transport} port bounds the input behind a long poll`, async () => {
+  systemTest(`a ${transport} port limits the pipelined input that it buffers during a long poll`, async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     let requests = 0;
     await using port = openPort(transport, (request) => {

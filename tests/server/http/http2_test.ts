@@ -40,7 +40,7 @@ async function ping(client: RawClient): Promise<void> {
 
 const goaways = (client: RawClient) => framesOf(client.received, 0).filter(({ type }) => type === GOAWAY);
 
-Deno.test("resets are taken out of HTTP/2 input in order, however it is split", async () => {
+Deno.test("withoutResets extracts RST_STREAM frames in order, however the input is split", async () => {
   const before = PREFACE + request(1, "PUT") + frame(DATA, 0, 1, reset(1, CANCEL).repeat(30));
   const invalid = reset(0, CANCEL) + reset(2, CANCEL) + reset(5, CANCEL) + frame(RST_STREAM, 0, 1, "12345");
   const input = Buffer.from(before + reset(1, CANCEL) + invalid + reset(3, NO_ERROR) + reset(1, CANCEL), "latin1");

@@ -55,7 +55,7 @@ async function list({ during = () => 0, perPage = 0 }: Traffic): Promise<{ yield
   return { yields: [...yields], pauses };
 }
 
-Deno.test("a streamed list that is alone yields once per turn, and never waits", async () => {
+Deno.test("without other traffic, a streamed list yields periodically, and never pauses", async () => {
   const { yields, pauses } = await list({});
   assertEquals(yields, [4, 8, 12, 16, 20]);
   assertEquals(pauses, []);
@@ -69,7 +69,7 @@ Deno.test("beside steady requests, a streamed list pauses before each slice afte
   assertEquals((await list({ during: () => 1 })).pauses, [...Array(SLICES).keys()].slice(SLICES_PER_TURN));
 });
 
-Deno.test("a streamed list pauses three times for a message, and then speeds up again", async () => {
+Deno.test("a streamed list pauses before three slices after other traffic, and then speeds up again", async () => {
   assertEquals((await list({ during: (slice) => slice === 1 ? 1 : 0 })).pauses, [4, 5, 6]);
 });
 

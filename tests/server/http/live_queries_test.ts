@@ -80,7 +80,7 @@ systemTest("HTTP serves the live queries of a state machine", async (t) => {
     await assertRejects(() => seats.watch("guest", { signal: AbortSignal.abort() } as never).next(), TypeError);
   });
 
-  await t.step("the check of a node needs no rights, and leaves one that cannot read", async () => {
+  await t.step("a live query's health check needs no rights, and moves off a node that cannot read", async () => {
     using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
     const chosen = new LiveNode(routerOf(relayed));
     const [first] = chosen.candidates;
@@ -104,7 +104,7 @@ systemTest("HTTP serves the live queries of a state machine", async (t) => {
     assertEquals(terminal.printed.map((line) => line.replace(/^\d+ /, "")), ['"Di"', '"Ed"']);
   });
 
-  await t.step("a key counts as one of the store unless its query is known to exist", async () => {
+  await t.step("a key that looks like a query is treated as an ordinary key unless that query exists", async () => {
     using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
     for (const key of ['["user",1]', '["user",1,2]', '["user']) {
       for (const requester of [client, relayed]) {
@@ -121,7 +121,7 @@ systemTest("HTTP serves the live queries of a state machine", async (t) => {
     assertMatch(`${await queryAdvice(relayed, '["all"]', {})}`, /_machine\/queries\/all/);
   });
 
-  await t.step("client.watch warns of a query as its key", async () => {
+  await t.step("client.watch warns if its key is a query", async () => {
     const { warn } = console;
     const end = new AbortController();
     const warnings: string[] = [];

@@ -92,7 +92,7 @@ systemTest("the HTTP routes work on a cluster that runs a state machine", async 
     assertEquals(wrong, []);
   });
 
-  await test.step("a right covers one name, however the call is written", async () => {
+  await test.step("a token's right covers exactly one command or query, however the call is encoded", async () => {
     for (const value of ["add", ' ["\\u0061dd"]', '[["add"],["add","x"]]']) {
       assertEquals(JSON.parse((await propose("producer", { value })).text).response.outcome, "chosen");
       assertEquals((await propose("keys", { value, key: "" })).status, 403);
@@ -128,7 +128,7 @@ systemTest("the HTTP routes work on a cluster that runs a state machine", async 
     assertStringIncludes((await ask("caller", "GET /metrics")).text, "paxos_timers_failed 0");
   });
 
-  await test.step("a restore needs the whole prefix", async () => {
+  await test.step("a restore needs the right to the whole _machine/ prefix", async () => {
     const update = { steps: [{ op: "set", key: "_machine/notes/x", value: '""' }], restores: true };
     assertEquals((await propose("keys", update)).status, 403);
     assertEquals(JSON.parse((await propose("machine", update)).text).response.outcome, "chosen");

@@ -59,7 +59,7 @@ systemTest("a request from a version without a conversion fails with the kind un
   }
 });
 
-systemTest("a version grants a token no other call, as a header or as a suffix", async () => {
+systemTest("stating a version, as a header or a suffix, gives a token no access to other calls", async () => {
   await using http = await start(Wallet3);
   let sessions = 0;
   const rpc = (request: object) => `POST /rpc ${JSON.stringify({ ...request, requestId: "1", timeoutMs: 5000 })}`;

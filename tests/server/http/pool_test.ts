@@ -77,7 +77,7 @@ Deno.test("the largest user of a full pool loses claims until the shares are equ
   assertEquals(world.shortages[0], ["a", 10]);
 });
 
-Deno.test("the largest user loses its idlest claim first, and then its oldest", () => {
+Deno.test("a full pool evicts the largest user's idlest claim first, and then its oldest", () => {
   using world = setUp({ limit: 4, preempts: true });
   const claims = world.fill("a");
   claims[2]!.idleSinceMs = 0;
@@ -87,7 +87,7 @@ Deno.test("the largest user loses its idlest claim first, and then its oldest", 
   assertEquals(statesOf(claims), "ended held ended held");
 });
 
-Deno.test("a stalled claim ends only when the pool is full and somebody needs it", async () => {
+Deno.test("a stalled claim is evicted only when the pool is full and a new claim needs its place", async () => {
   using world = setUp({ limit: 3 });
   const { take, pass, time } = world;
   const claims = [take("a"), take("a")];

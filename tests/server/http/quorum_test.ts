@@ -39,7 +39,7 @@ function setUp() {
   };
 }
 
-Deno.test("one check ends all long polls of a node that is cut off, except local ones", async () => {
+Deno.test("one quorum check ends all long polls of a partitioned node, except local ones", async () => {
   using a = setUp();
   for (const local of [false, false, true]) await a.park({ local });
   a.cluster.isolate("A");
@@ -74,7 +74,7 @@ Deno.test("long polls follow the cluster through other nodes while those answer"
   assertEquals(a.ended, ["new"]);
 });
 
-Deno.test("the loss of one peer wakes no long poll, and a node without any sends nothing", async () => {
+Deno.test("losing one peer wakes no long poll, and a node without long polls makes no quorum check", async () => {
   using a = setUp();
   await a.pass(3);
   assertEquals(a.calls, { status: 0, probe: 0, read: 0 });

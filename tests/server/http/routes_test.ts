@@ -7,7 +7,7 @@ import { TestTokens } from "./access.ts";
 import { CASES, FOREIGN_KEY, type Need } from "./route_cases.ts";
 import { HttpCluster } from "./service.ts";
 
-Deno.test("every route has requests that state its rights", () => {
+Deno.test("the access tests have cases for every route", () => {
   assertEquals(Object.keys(CASES).sort(), [...ROUTES.keys(), ...CONSUL_ROUTES.keys()].sort());
   for (const [path, cases] of Object.entries(CASES)) {
     assert(cases.length > 0 && cases.every(([, line]) => line.includes(` ${path.replace(/(.)\/$/, "$1")}`)), path);

@@ -78,7 +78,7 @@ scaledTest("the ledger equals a recount, with writes and rollbacks during and af
   }
 });
 
-Deno.test("the ledger charges a token for what it adds beyond the threshold, until the store is below it", () => {
+Deno.test("the ledger charges a token for growth into the reserve, until the store is below the threshold", () => {
   const contents = new Contents();
   const ledger = new Ledger(contents, TOKENS, () => 0);
   const thresholds = { bytes: 1000, keys: Infinity, leases: Infinity, leaseBytes: Infinity };

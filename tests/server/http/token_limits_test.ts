@@ -144,7 +144,7 @@ systemTest("a token that leaks through all nodes at once leaves space for anothe
   assertEquals((await it.ask("a", "PUT /values/a/more?ttl=1h", LARGE)).status, 200);
 });
 
-systemTest("a token at its limit can replace a folder, and its finding ends with the limit", async () => {
+systemTest("a token at its limit can replace a folder, and its warning ends when the limit is lifted", async () => {
   await using it = await startWithTokens({ a: { ...TOKEN_A, maxBytes: 5000 }, b: TOKEN_B });
   const replace = JSON.stringify([{ op: "delete", key: "a/", prefix: true }, { op: "set", key: "a/2", value: LARGE }]);
   const requests = { "PUT /values/a/1": LARGE, "POST /txn": replace, "PUT /values/a/3": LARGE };
@@ -167,7 +167,7 @@ systemTest("a leaking token gets no more of the reserve when a node recounts its
   assertEquals((await it.ask("b", "PUT /values/b/lock?ttl=1m", "held")).status, 200);
 });
 
-systemTest("a token far beyond its limit can fail over, but cannot leak through locks", async () => {
+systemTest("a token far over its limit can still acquire locks, but only within the reserve for locks", async () => {
   await using it = await startWithTokens();
   const statuses = statusesOf(it, "a");
   await it.ask("a", "PUT /values/a/leak", LARGE.repeat(20));

@@ -259,7 +259,7 @@ Deno.test("a description stays short with long keys and many expiries", () => {
   assertEquals([text.length < 600, text.endsWith("and 196 more expiries")], [true, true], text);
 });
 
-Deno.test("describeEntry and the JSON log's text keep the wording of e2bfcbf", () => {
+Deno.test("describeEntry and the JSON log's text field keep their short format, without conditions", () => {
   const session = [0, "s", 1] as const;
   const long = "x".repeat(200_000);
   const cases: [Entry, string][] = [
@@ -349,7 +349,7 @@ function followerConsole() {
 
 const WRITE: Entry = entryOf({ value: "x", session: [0, "s", 1] });
 
-Deno.test("the console shows a renewal's accept if it is the first to tell the decision of a write", () => {
+Deno.test("the console shows a lease renewal's accept if it is the first to announce a write's decision", () => {
   const { log, lines, accept } = followerConsole();
   log.received("A", accept(8, WRITE));
   for (const instanceNumber of [9, 10]) log.received("A", accept(instanceNumber));

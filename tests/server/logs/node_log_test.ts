@@ -151,7 +151,7 @@ Deno.test("the text log hides heartbeats, lease renewals and routine drops, and 
   assertEquals([linesOf({}), linesOf({ verbose: true }), linesOf({ format: "json" })], [2, 7, 7]);
 });
 
-Deno.test("every log reports a renewal that is the first sign of a master, and JSON keeps its name", () => {
+Deno.test("both log formats report a renewal that reveals a new master, and JSON still calls it a renewal", () => {
   for (const format of ["text", "json"] as const) {
     const { lines, log } = busyLog({ format, quiet: true });
     const changes = ["renewed B", "renewed B", "renewed C", "lost A", "renewed C", "expired C", "renewed C"];

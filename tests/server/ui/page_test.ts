@@ -41,7 +41,7 @@ systemTest("the node serves only the page's files, and lists folders and jobs in
   ]]]);
 });
 
-Deno.test("the period of a plot's peak excludes the time before the page was opened, pauses and restarts", () => {
+Deno.test("the period of a plot's peak counts only the time in which the page observed the node", () => {
   const at = (seconds: number, uptime = seconds) => ({
     atMs: 1000 * seconds,
     metrics: new Map([["uptime_seconds", uptime]]),
@@ -65,7 +65,7 @@ Deno.test("/ui says why its files cannot be loaded", async () => {
   assertEquals([response.status, response.body], [503, "no permission\n"]);
 });
 
-Deno.test("the page shows a holder as running only after a recent renewal", () => {
+Deno.test("the page shows an election's holder as running only after a recent renewal", () => {
   const job = {
     key: "k",
     kind: "service",

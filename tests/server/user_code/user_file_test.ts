@@ -182,7 +182,7 @@ Deno.test("withoutRealTime forbids timers, on request also clocks and random num
   assertEquals([setTimeout, Date, Math.random], real);
 });
 
-Deno.test("each global clock is reported, differs between stubbed nodes, and is real while it is watched", () => {
+Deno.test("every global clock's use is reported, and it is fake when stubbed but real when only watched", () => {
   const formatter = new Intl.DateTimeFormat("en", { dateStyle: "short", timeStyle: "long" });
   // The runtime's own list, so that a new function of Temporal.Now fails this test.
   const ofTemporal = Object.getOwnPropertyNames(Temporal.Now) as (keyof typeof Temporal.Now)[];
