@@ -36,7 +36,7 @@ systemTest("pins.jsonl lists exactly the planted bugs that have no scenario", ()
   assertEquals([...readPins().keys()], PINNED_BUGS.map(({ name }) => name), PIN_AGAIN);
 });
 
-longTest("the search for a pinned seed replaces only the parts that no longer hold", () => {
+longTest("findPin searches again only for the parts of a pinned seed that no longer show the bug", () => {
   const bug = findBug("quorum-minus-one")!;
   const { pin, shrinks } = findPin(bug);
   assert(shrinks > 0 && stormShows(bug, pin.storm!) && storyShows(bug, pin.story!));

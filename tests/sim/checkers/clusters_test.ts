@@ -35,7 +35,7 @@ Deno.test("the clusters checker lets only a storage ID that was never a member m
   assertEquals([OLD, NEW].map((seats) => checker.saved("C", stateOf("c1", seats))?.kind), [undefined, "chain"]);
 });
 
-Deno.test("the clusters checker counts a cluster as live once a quorum has it on disk at the same time", () => {
+Deno.test("the clusters checker counts a cluster as live once a quorum stores it at the same time", () => {
   const checker = clustersChecker();
   checker.saved("A", stateOf("a1", OLD));
   checker.lost("A");
@@ -46,7 +46,7 @@ Deno.test("the clusters checker counts a cluster as live once a quorum has it on
   assertEquals(checker.liveId, stateOf("c1", NEW).snapshot.clusterId);
 });
 
-Deno.test("the bootstrap checker needs a request that names one of a cluster's storage IDs, without waitForAll", () => {
+Deno.test("the bootstrap checker requires a create request for a member's storage ID, without waitForAll", () => {
   const violationAfter = (memory: string) => {
     const checker = new BootstrapChecker(new Map(), false);
     checker.requested({ operation: "create", requestId: "1", memory });

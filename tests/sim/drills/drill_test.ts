@@ -1,7 +1,7 @@
 import { Drill, type Driver } from "../../../src/sim/drills/drill.ts";
 import { assertEquals } from "../../assert.ts";
 
-Deno.test("a drill asks its first node again if the master has exited, but waits for one that is silent", () => {
+Deno.test("a drill retries its first node if the master has exited, but waits if the master is only silent", () => {
   for (const [master, expected] of [[null, ["chosen", "ABA"]], [{}, [undefined, "AB"]]]) {
     const hosts = new Map([["A", { node: {} }], ["B", { node: master }]]);
     const chain = { latest: { snapshot: { members: { members: [] } } } };

@@ -32,7 +32,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-longTest("the drill catches a scheduler that always runs timers first (A8)", () => {
+longTest("the fairness drill detects a scheduler that always runs timers first (A8)", () => {
   class RunsTimersFirst extends Scheduler {
     /** Any earlier, the starvation would fail the storm before its drill. */
     #isInDrill = false;

@@ -65,7 +65,7 @@ longTest("the bootstrap model creates a cluster for each combination of storage 
   assertEquals([clusterIds.size, search.seen.size, search.isComplete], [8, 0, true]);
 });
 
-longTest("the bootstrap model catches a vote in the seat of a lost disk", () => {
+longTest("the bootstrap model detects a node that votes before its admission after losing its disk", () => {
   const { counterexample } = searchAll(boundedModel("founding", {}, 3, findBug("votes-before-admission")));
   assertEquals(counterexample?.violation.kind, "agreement");
 });

@@ -31,13 +31,13 @@ Deno.test("an inflated timeout does not excuse slow writes in a partial partitio
   assertMatch(replay(schedule, INFLATED).violation?.message ?? "", tooSlow);
 });
 
-Deno.test("an inflated timeout does not skip the drill of a leader's crash", () => {
+Deno.test("an inflated retransmission timeout does not make a storm skip its leader-crash drill", () => {
   assertEquals(replay(CALM, { faults: ["store"] }).violation, null);
   const { violation } = replay(CALM, { ...INFLATED, faults: ["store"] });
   assertEquals(violation?.rule, "watchers soon hear of an acknowledged write");
 });
 
-Deno.test("the drill of a leader's crash blames no node for an estimate that a storm can leave", () => {
+Deno.test("the leader-crash drill passes with the round-trip estimates that a storm can leave behind", () => {
   for (const roundTripMs of [40, 50, 60, 66]) {
     assertEquals(replay(CALM, { ...estimating(roundTripMs), faults: ["store"] }).violation, null, `${roundTripMs} ms`);
   }
