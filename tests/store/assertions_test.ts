@@ -49,7 +49,7 @@ Deno.test("a change that bypasses the size accounting stops the next update or e
   }
 });
 
-Deno.test("the change log stops at a segment that does not continue it, a wrong weight, or an older save", () => {
+Deno.test("the change log's assertions catch a discontinuous segment, a wrong weight and an older save", () => {
   const sweep = new Sweep(new Contents(), 1, DEFAULT_SIZES);
   for (const at of [1, 2]) sweep.contents.record(recordAt(at));
   const segment = sweep.cut(false, null)!;
@@ -61,7 +61,7 @@ Deno.test("the change log stops at a segment that does not continue it, a wrong 
   assertViolates("the saved instance", () => sweep.saved(3));
 });
 
-Deno.test("a slice whose changes are out of order, or beyond its end, is ignored", () => {
+Deno.test("a state transfer ignores a message whose changes are out of order, or beyond its end", () => {
   const copying = new Stage("first", null);
   copying.add({ since: 5, upTo: 5, changes: [], page: { cursor: "", next: "kb", rows: [], leases: [] } }, null);
   for (const stage of [copying, new Stage("first", 5)]) {
@@ -78,7 +78,7 @@ Deno.test("a saved log whose changes are out of order loads, and takes further c
   assertEquals(sweep.contents.history.latest, 8);
 });
 
-Deno.test("a peer's rows from the future, repeated keys and absurd instance number stop no write", () => {
+Deno.test("writes work after a snapshot with future rows or duplicate keys, and at a huge instance number", () => {
   const replica = new Replica();
   replica.state.restore({ ...replica.state.save(), machine: [["k", "", 99], ["k", "again", 98]] });
   assertEquals([replica.run(set("k")), replica.run({ op: "delete", key: "k" })], ["ok", "ok"]);

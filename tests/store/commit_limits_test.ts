@@ -71,7 +71,7 @@ Deno.test("the changes of a commit are limited in size", () => {
   assertEquals([10, 0].map(write), ["applied", "too_large"]);
 });
 
-Deno.test("a long result is refused when the leases are full, although its writes would fit", () => {
+Deno.test("a long result is refused when the space for leases is full, although the command's writes would fit", () => {
   const replica = new Replica().inflate("leases", 1, 0.75 * MAX_LEASE_BYTES - 3000);
   const write = (length: number) => replica.write("command", [[FIRST, "1"]], "1".repeat(length));
   assertEquals([1, 2000, 4000].map(write), ["applied", "applied", "results_full"]);

@@ -71,7 +71,7 @@ sampledTest("consecutive pages hold each key or folder once and in order", (scal
   }
 });
 
-sampledTest("the revision of a page grows whenever its rows or its end change", (scale) => {
+sampledTest("a list page's revision increases whenever its rows change, or whether it is the last page", (scale) => {
   const random = new Random(2);
   const writes = new Writes(random);
   const selections = Array.from({ length: 15 }, () => randomSelection(random));
@@ -90,7 +90,7 @@ sampledTest("the revision of a page grows whenever its rows or its end change", 
   }
 });
 
-Deno.test("a list in several pages has a lower revision than a write that it has missed", () => {
+Deno.test("a paged list reports a lower revision than any write that it may have missed", () => {
   const first = { revision: revisionAt(3), nodeInstanceNumber: 10 };
   assertEquals(spanOf(first, { revision: revisionAt(5), nodeInstanceNumber: 12 }).revision, revisionAt(5));
   // Instance 10 may have changed the first page.
@@ -100,7 +100,7 @@ Deno.test("a list in several pages has a lower revision than a write that it has
   });
 });
 
-Deno.test("a list of folders reads two keys of each", () => {
+Deno.test("a list with a separator reads only two keys of each folder", () => {
   const seek = seekIn(Array.from({ length: 1000 }, (_, index): Row => [`p/${index % 5}/${index}`, "", 0]));
   let count = 0;
   const counting = (key: string) => Iterator.from(seek(key)).map((row) => (count++, row));

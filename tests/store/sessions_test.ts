@@ -133,7 +133,7 @@ Deno.test("sessions restored from a snapshot apply and evict exactly like the or
   assertEquals(after.save(), before.save());
 });
 
-Deno.test("saved sessions and the oldest use stay right through updates, evictions and restores", () => {
+Deno.test("saved sessions and their last use stay correct through updates, evictions and restores", () => {
   const state = emptyState();
   Object.defineProperty(state.sessions, "maxSessions", { value: 3 });
   const lastUses = new Map<string, number>();

@@ -39,7 +39,7 @@ Deno.test("each field of a lease counts towards its hash, and towards its size a
   for (const lease of leases) assertEquals(leaseBytes(lease), bytesOf({ ...lease, ...widest }));
 });
 
-Deno.test("a transaction that is too large is to be split, unless one value is too large by itself", () => {
+Deno.test("the error for an oversized transaction advises splitting it, unless a single value is too large", () => {
   const set = (key: string, length: number) => ({ op: "set", key, value: "x".repeat(length) } as const);
   const reason = (...steps: Step[]) => stepsTooLarge(steps, jsonBytes({ steps }))?.split(": ").at(-1) ?? null;
   assertEquals([reason(set("a", 1.9e6)), reason(set("a", 1.1e6), set("b", 1.1e6)), reason(set("a", 2.1e6))], [
@@ -63,7 +63,7 @@ Deno.test("texts and outputs match their JSON size, whether their escapes are co
   }
 });
 
-Deno.test("the minimum size of a change lacks only the escapes of a short ASCII value", () => {
+Deno.test("minChangeBytes is exact, except that it ignores the escapes of a short ASCII value", () => {
   const row: Change = ["k", '{"a":"b"}', 12, 3];
   assertEquals(minChangeBytes(row), bytesOf(row) - 4);
   const exact: Change[] = [

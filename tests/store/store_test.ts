@@ -137,7 +137,7 @@ Deno.test("rewriting a key with a new lease does not accumulate leases", () => {
   assertEquals(replica.store.rows.get("k")?.[5], undefined);
 });
 
-Deno.test("updates beyond the revisions of an instance are left for a later one", () => {
+Deno.test("updates that exceed the number of revisions in an instance are left for a later one", () => {
   const results = new Replica().apply(Array.from({ length: POSITIONS }, () => ({ value: "" })));
   assertEquals(Object(results.at(-1)).revision, revisionAt(1, POSITIONS - 2));
 });
@@ -172,7 +172,7 @@ longTest("keys in their lock delay cannot grow the store without limit (C8)", ()
   for (let seed = 0; seed < 4; seed++) assert(peakBytes(seed) < maxBytes, `seed ${seed}`);
 });
 
-Deno.test("a lease that ends where it was granted leaves the same snapshot on a restarted replica", () => {
+Deno.test("a lease granted and revoked in one transaction leaves the same snapshot on a restarted replica", () => {
   const steady = new Replica();
   const restarted = new Replica();
   for (const replica of [steady, restarted]) {
