@@ -202,7 +202,7 @@ Deno.test("on a nearly full disk, catching up takes space for the store and not 
   await restart(new LoggedHost(host.disk.afterPowerCut(0), host.allowed));
 });
 
-Deno.test("an old copy of the state file does not delete a log that has replaced a backlog", async () => {
+Deno.test("loading an old copy of the state file does not delete a newer change log", async () => {
   const host = new LoggedHost(new CrashDisk(randomFrom(1)));
   host.sizes.savesSpace = true;
   await host.commit();

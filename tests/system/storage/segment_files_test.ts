@@ -109,7 +109,7 @@ Deno.test("a deleted segment or directory is named, while the node runs and at i
   fails("its keys are in the directory state/A.a0.log, which is missing. If the file was moved or copied");
 });
 
-Deno.test("a state file with a digest and no valid log is damaged, and no ID names a directory elsewhere", async () => {
+Deno.test("a state file with an invalid log reference is damaged, and cannot point outside its directory", async () => {
   const { store, disk } = await running();
   const state = decodeState(store.load()!, OWNER);
   const edits = [{ directory: 1 }, { first: "0" }, { next: null }, { tail: {} }, { directory: "../../x" }];
@@ -147,7 +147,7 @@ Deno.test("a removed member that joins again deletes its segments, and those of 
   ]);
 });
 
-Deno.test("segments are dropped even if every save has to wait for one", async () => {
+Deno.test("old segments are dropped even if every save has to wait for a segment write", async () => {
   const host = await running();
   host.disk.pause = () => Promise.resolve();
   await new Promise<void>((resolve) => {
@@ -192,7 +192,7 @@ Deno.test("a transfer requests more only once its segments are written, unless t
   }
 });
 
-Deno.test("a save that drops segments reports that, but only on a nearly full disk", async () => {
+Deno.test("dropping segments triggers a free-space measurement, but only on a nearly full disk", async () => {
   for (const savesSpace of [true, false]) {
     const host = await running();
     let reports = 0;

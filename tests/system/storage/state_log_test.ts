@@ -133,7 +133,7 @@ function withTail(from: number, upTo: number, valueBytes = 300): NodeState {
   return { ...BASE, log };
 }
 
-Deno.test("a patch has only the ends of a tail that grows and loses its front", () => {
+Deno.test("a patch of the change log's tail holds only the appended and removed changes", () => {
   const { file } = saved([withTail(0, 1000, 1), withTail(0, 1001, 1), withTail(700, 1002, 1)]);
   assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [
     '{"patch":{"log":{"tail":{"1000":[0,[1000,[["key1000","v",1000]]]]}}}}',
@@ -141,7 +141,7 @@ Deno.test("a patch has only the ends of a tail that grows and loses its front", 
   ]);
 });
 
-Deno.test("under a growing tail, no save writes a blank file or blanks a whole log", async () => {
+Deno.test("while the change log's tail grows, each save takes few calls and writes a bounded amount", async () => {
   const disk = new CrashDisk(randomFrom(1));
   const store = StateStore.open(PATH, { files: disk, os: "linux" });
   store.saveState(withTail(0, 14, 3000), OWNER);

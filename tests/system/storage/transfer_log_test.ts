@@ -111,14 +111,14 @@ Deno.test("a disk that becomes nearly full during a quiet transfer keeps the pag
   await transfer.finish();
 });
 
-Deno.test("on a nearly full disk, a transfer keeps its changes neither on disk nor in a tail", async () => {
+Deno.test("on a nearly full disk, a transfer does not log the changes that it receives", async () => {
   const transfer = await Transfer.begin(true);
   await transfer.slice(2, true);
   assertEquals([transfer.segments, transfer.isLogged], [0, false]);
   await transfer.finish(20);
 });
 
-Deno.test("on a nearly full disk, a new log replaces the node's own backlog during a transfer too", async () => {
+Deno.test("on a nearly full disk, a node also replaces its own change log during a transfer", async () => {
   const transfer = await Transfer.begin();
   const { host } = transfer;
   host.sizes.savesSpace = true;

@@ -93,7 +93,7 @@ systemTest("runNode refuses an old state file, and names the command", async () 
   await assertRejects(() => runNode({ stateDir: directory.path }), ConfigurationError, "paxos recover A --from");
 });
 
-systemTest("a file of 0.9 needs a majority of filled seats, a vote with known effects, and no stored indexes", () => {
+systemTest("a 0.9 file needs conversion if most members never ran, a vote is an upgrade, or it has indexes", () => {
   const reasonFor = (recording: string, change: (state: StoredState) => object) => {
     const { path, state } = recordedFile(recording, "A");
     return whyConversionIsNeeded({ ...state, ...change(state) }, new SegmentStore(path)) ?? "";
@@ -124,7 +124,7 @@ systemTest("a file of this protocol always opens, and that of a higher one is re
   assert(!message.includes("recover"), message);
 });
 
-systemTest("a file at the path of format 1 counts even if it is damaged, unless the node has a usual one", () => {
+systemTest("a file at the format 1 path blocks the start even if damaged, unless a current state file exists", () => {
   using directory = copyOf("8854041/state");
   const open = () => openStateStore(directory.path, OWNER).close();
   const usual = statePath(directory.path, OWNER.cluster, "A");

@@ -96,7 +96,7 @@ systemTest("recover changes nothing for a vote with an unknown effect, until --k
 });
 
 for (const recording of ["0.9.0/class", "0.9.0/initial"]) {
-  systemTest(`a walk migrates the state of ${recording} into collections`, async () => {
+  systemTest(`a walk() migration moves the state of ${recording} into collections`, async () => {
     await using servers = serversOn(recording);
     const file = portedFile(servers, "tally.ts");
     await succeed(servers, `recover A --node ${file}`);

@@ -84,19 +84,19 @@ Deno.test("a vote is applied in its own instance, once, and the result has today
   assertEquals([snapshot.version, snapshot.quota, snapshot.sessions.length], [9, 256_000_000, 2]);
 });
 
-Deno.test("a vote without updates changes no data, but its skip counts", () => {
+Deno.test("converting a vote without updates changes no data, but applies its instance skip", () => {
   const { rows, instanceNumber } = converted({ machine: [["b", "2", 1], ["a", "1", 2]] }, { skipTo: 1000, version: 8 });
   assertEquals([rows, instanceNumber], [[["a", "1", 2], ["b", "2", 1]], 1000]);
 });
 
-Deno.test("a converted vote keeps the limit on space under which its commands were refused", () => {
+Deno.test("converting a vote keeps the space limit under which its commands were refused", () => {
   const vote = { updates: [write('["add"]', "")], outputs: [{ writes: [["_machine/c/k", "1"] as const] }] };
   const shortage = { result: "no room", maxBytes: 0, maxLeaseBytes: 0 };
   const counts = [vote, { ...vote, shortage }].map((vote) => converted({ ...KEYED, version: 8 }, vote).rows.length);
   assertEquals(counts, [2, 1]);
 });
 
-Deno.test("a vote of 0.9 may overwrite the key of an election, and has no reserve for one", () => {
+Deno.test("a vote from 0.9 keeps that release's rules: it may overwrite an election's key, and has no reserve", () => {
   const flags = ELECTION_FLAGS;
   const machine = [["k", "holder", 1, 0, 1, { flags }], ["large", "x".repeat(2000), 1]];
   const claim = { ...write("", "c"), value: null, steps: [{ op: "set", key: "c", value: "me", flags } as const] };
@@ -110,7 +110,7 @@ Deno.test("a vote of 0.9 may overwrite the key of an election, and has no reserv
   assertEquals(valuesAfter(entryOf(...updates)), ["me", "holder"]);
 });
 
-Deno.test("a vote of 0.9 may use the space of failed timers, and drops a failure that does not fit", () => {
+Deno.test("a vote from 0.9 may use the space of failed timers, and drops a failure that does not fit", () => {
   const timer = "_machine/.timers/t";
   const machine = [
     ["_machine/", '{"name":"m","version":1}', 1],

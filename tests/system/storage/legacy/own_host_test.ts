@@ -10,11 +10,11 @@ function restored(name: string, state: object): PlainNode {
   return node;
 }
 
-Deno.test("a state of a program's own host is refused without a quota", () => {
+Deno.test("an old state saved by a custom host is refused if it has no quota", () => {
   assertThrows(() => restored("A", recorded.A), Error, "On a host of your own");
 });
 
-Deno.test("with a quota, a state of a program's own host keeps its membership and its vote", () => {
+Deno.test("an old state saved by a custom host keeps its membership and its vote if it has a quota", () => {
   for (const [name, state] of Object.entries(recorded)) {
     const node = restored(name, { ...state, snapshot: { ...state.snapshot, quota: 256_000_000 } });
     assertEquals([node.membership.voter.isMember, node.save().acceptor], [true, state.acceptor]);
