@@ -15,7 +15,6 @@ import {
   type Write,
 } from "../../../store/operations.ts";
 import { storedBytes } from "../../../store/rows/row.ts";
-import { outputBytes, updateBytes } from "../../../store/sizes.ts";
 import type { Step } from "../../../store/steps.ts";
 import { parseClosedHeader, versionIn } from "../../deploys/layout.ts";
 import { failedRow } from "../../timers/timer_rows.ts";
@@ -38,9 +37,6 @@ const LAYOUT_BYTES = 2000;
 export const UNLIMITED: Policy = { reserveBytes: 2 ** 50 };
 /** No entry adds more than this, so further from the quota a command needs no reserve. */
 const MAX_ENTRY_GROWTH = 3 * MAX_CHANGE_BYTES;
-
-/** About what a commit takes as JSON besides its call and its output: names of fields, a session and a policy. */
-const FRAME_BYTES = { ofClient: 130, ofTimer: 50, ofFailedTimer: 120 };
 
 /** Says that no quorum has disk space or memory to spare. */
 export interface SpaceLimit {
@@ -158,15 +154,6 @@ export class Commits {
     }
     return { bytes, keys };
   }
-}
-
-/** Returns about how much the commit of this output adds to its entry. A small call takes less than half of that. */
-export function commitBytes(call: Invocation, output: Output): number {
-  const bytes = updateBytes(call) + outputBytes(output);
-  if (call.kind === "command" || call.kind === "batch") return bytes + FRAME_BYTES.ofClient + (call.token?.length ?? 0);
-  if (call.kind === "maintenance" || output.failure === undefined) return bytes + FRAME_BYTES.ofTimer;
-  // The record repeats the call and the error, and the deletion of the timer its key.
-  return 2 * bytes + call.key.length + FRAME_BYTES.ofFailedTimer;
 }
 
 /** Whether a failure ends its timer. Otherwise the timer is tried again later. */

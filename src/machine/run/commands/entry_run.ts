@@ -16,8 +16,7 @@ import type { MachineNode } from "../runtime_node.ts";
 import { type Scheduler, SLICE_MS } from "../scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
 import { BatchOutput, fold, growthBy, type RanTimer, timelessKey } from "./combined_outputs.ts";
-import { commitBytes } from "./commits.ts";
-import { failed } from "./outputs.ts";
+import { commitBytes, failed } from "./outputs.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Speculation } from "./speculation.ts";
 

@@ -1,9 +1,9 @@
 // Turns a call of a machine into its output, without changing the store.
 import { MAX_CHANGE_BYTES } from "../../../store/limits.ts";
 import { TIMER_PREFIX } from "../../machine_keys.ts";
-import type { Output, SingleCall, Write } from "../../../store/operations.ts";
+import type { Invocation, Output, SingleCall, Write } from "../../../store/operations.ts";
 import { type Refusal, REFUSALS } from "../../../store/refusals.ts";
-import { outputBytes, valueBytes } from "../../../store/sizes.ts";
+import { outputBytes, updateBytes, valueBytes } from "../../../store/sizes.ts";
 import type { CommandPlace } from "../../../store/state_machine.ts";
 import { revisionAt } from "../../../store/steps.ts";
 import { endRecording } from "../../actions/lifecycle.ts";
@@ -56,4 +56,16 @@ export function withinLimit(output: Output, { kind }: SingleCall, { instanceNumb
   if (outputBytes(output) + revisionBytes <= MAX_CHANGE_BYTES) return output;
   const bytes = writes.reduce((sum: number, write: Write) => sum + valueBytes(write), revisionBytes);
   return bytes <= MAX_CHANGE_BYTES ? output : failed(REFUSALS.tooManyChanges(MAX_CHANGE_BYTES));
+}
+
+/** About what a commit takes as JSON besides its call and its output: names of fields, a session and a policy. */
+const FRAME_BYTES = { ofClient: 130, ofTimer: 50, ofFailedTimer: 120 };
+
+/** Returns about how much the commit of this output adds to its entry. A small call takes less than half of that. */
+export function commitBytes(call: Invocation, output: Output): number {
+  const bytes = updateBytes(call) + outputBytes(output);
+  if (call.kind === "command" || call.kind === "batch") return bytes + FRAME_BYTES.ofClient + (call.token?.length ?? 0);
+  if (call.kind === "maintenance" || output.failure === undefined) return bytes + FRAME_BYTES.ofTimer;
+  // The record repeats the call and the error, and the deletion of the timer its key.
+  return 2 * bytes + call.key.length + FRAME_BYTES.ofFailedTimer;
 }
