@@ -93,35 +93,29 @@ systemTest("a live query moves to another node if its node has too many watches"
     }
   }));
 
-systemTest(
-  "a live query moves off a node whose TCP connection is silent, although UDP works",
-  () =>
-    run(async (site, add) => {
-      using client = await site.client();
-      const counts = watch(site, client);
-      await site.sleep(2500);
-      const { send } = Connection.prototype;
-      site.scheduler.replace(Connection.prototype, {
-        send(this: Connection, ...args: Parameters<typeof send>) {
-          if (site.scheduler.current !== site.node("A").process) send.apply(this, args);
-        },
-      });
-      await Promise.all([add(), site.sleep(MOVE_MS)]);
-      assertEquals(counts, [1, 2]);
-    }),
-);
+systemTest("a live query leaves a node whose TCP is silent, although UDP works", () =>
+  run(async (site, add) => {
+    using client = await site.client();
+    const counts = watch(site, client);
+    await site.sleep(2500);
+    const { send } = Connection.prototype;
+    site.scheduler.replace(Connection.prototype, {
+      send(this: Connection, ...args: Parameters<typeof send>) {
+        if (site.scheduler.current !== site.node("A").process) send.apply(this, args);
+      },
+    });
+    await Promise.all([add(), site.sleep(MOVE_MS)]);
+    assertEquals(counts, [1, 2]);
+  }));
 
-systemTest(
-  "a live query is answered even if it blocks its node beyond the client's health check",
-  () =>
-    run(async (site, add) => {
-      using client = await site.client();
-      const counts = watch(site, client, { ms: 3500 });
-      await site.sleep(5000);
-      await add();
-      await site.until("the change arrives", () => counts.at(-1) === 2, 10_000);
-    }),
-);
+systemTest("a live query that blocks its node beyond a health check is answered", () =>
+  run(async (site, add) => {
+    using client = await site.client();
+    const counts = watch(site, client, { ms: 3500 });
+    await site.sleep(5000);
+    await add();
+    await site.until("the change arrives", () => counts.at(-1) === 2, 10_000);
+  }));
 
 systemTest("an embedded node runs its own live queries, except while it is cut off", () =>
   run(async (site, add) => {

@@ -106,7 +106,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 
   for (const [how, options] of [["widens", WIDE], ["drops", undefined]] as const) {
-    Deno.test(`an undeclared collection halts the walk, until a fix ${how} uses, ${mode}`, async () => {
+    Deno.test(`an undeclared collection halts a walk, until a fix ${how} its uses option, ${mode}`, async () => {
       const cluster = halted(splitting(logIn, NARROW));
       await assertSeen(cluster, HALTED, "walk has not declared the collection logins");
       cluster.deploy(splitting(logIn, options));

@@ -248,7 +248,7 @@ Deno.test("without a buildId, old nodes report the items of a release that has c
   await assertSeen(cluster, `${ALL_WELL}other_schema`);
 });
 
-Deno.test("a node checks its items again if a peer with the same buildId finds more misfits", async () => {
+Deno.test("a node rechecks its items if a peer with the same buildId finds more schema violations", async () => {
   const First = release("first", { buildId: "1" });
   const cluster = Shop.with(First);
   cluster.hasOneId = true;
