@@ -37,7 +37,7 @@ Deno.test("golden: two nodes propose at once, one is refused, and both values ar
   await t.assertSnapshot(cluster.trace.join("\n"));
 });
 
-Deno.test("golden: the driver crashes after its accept has reached one node, which takes over", async (t) => {
+Deno.test("golden: the proposer crashes after its accept has reached one node, which takes over", async (t) => {
   const cluster = quiet();
   cluster.abandonX(3);
   cluster.run(4000);
@@ -51,7 +51,7 @@ Deno.test("golden: a node that is behind sees a newer instance, asks and is brou
   await t.assertSnapshot(cluster.trace.join("\n"));
 });
 
-Deno.test("golden: a node that is behind is read", async (t) => {
+Deno.test("golden: a lagging node receives a read", async (t) => {
   const cluster = behind();
   cluster.get("C");
   cluster.run(20);
