@@ -95,7 +95,7 @@ export class Failover<T> implements Caller {
 
   failed(error: unknown): void {
     this.#reject(error);
-    this.#finish();
+    this.#finish(null);
   }
 
   answered(node: string, response: ClientResponse | null): void {
