@@ -113,3 +113,16 @@ systemTest("a single node does not start if the migration throws, and keeps its 
 systemTest("runNode refuses a machine that is not from machine()", async () => {
   await assertRejects(() => runNode({ machine: class {} as never, temporary: true }), Error, "is not from machine()");
 });
+
+systemTest("a transaction has its steps as they were at the call, even if the caller reuses them", async () => {
+  await using node = await runNode({ temporary: true });
+  const { kv } = node.client;
+  await kv.put("other", "");
+  const step = { op: "set" as const, key: "", value: "" };
+  // Only the first transaction finds an idle session, and leaves at once.
+  const writes = ["a", "b", "c"].map((key) => kv.txn([Object.assign(step, { key, value: key })]));
+  await Promise.all(writes);
+  const found = await kv.list();
+  assert(found.outcome === "value");
+  assertEquals(found.entries.map(({ key, text }) => key + text), ["aa", "bb", "cc", "other"]);
+});

@@ -301,7 +301,8 @@ export function createKvClient(router: Router, outages: OutageMonitor, changes: 
   const kv: KvClient = {
     async txn(steps, options = {}) {
       refuseUnknown("kv.txn", options);
-      return await propose(steps.map(encodeStep), options);
+      // The steps may be sent later, or again, so they must not be objects that the caller can change.
+      return await propose(steps.map((step) => encodeStep({ ...step })), options);
     },
     async put(key, value, options = {}) {
       refuseUnknown("kv.put", options, PUT_OPTIONS);
