@@ -4,7 +4,7 @@ import type { OutageMonitor } from "../calls/outages.ts";
 import { read } from "../calls/reads.ts";
 import { proposeSteps } from "../calls/writes.ts";
 import type { Router } from "../routing/router.ts";
-import { refusedRead, type Verdict } from "../transport/answers.ts";
+import { nodeTimeoutMs, refusedRead, type Verdict } from "../transport/answers.ts";
 import {
   type CallOptions,
   COMPLETES,
@@ -20,7 +20,7 @@ import { pause } from "../transport/call_timers.ts";
 import type { ChangeSource } from "./change_cursor.ts";
 import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
-import { type Ask, Lists } from "./lists.ts";
+import { type Ask, entriesOf, Lists } from "./lists.ts";
 import { deleteInBatches, withoutStep } from "./prefix_deletion.ts";
 import { KvWatch } from "./watch.ts";
 import type * as Kv from "./types.ts";
@@ -222,8 +222,11 @@ export function createKvClient(router: Router, outages: OutageMonitor, changes: 
       return router.tracker.epoch;
     },
   };
-  const ask: Ask = (request, options, judge) =>
-    onceBootstrapped(options, (timed) => read(router, request(timed.timeoutMs), judge, timed, options.signal));
+  const ask: Ask = (request, options, judge) => {
+    const send = (timed: CallOptions) =>
+      read(router, request(nodeTimeoutMs(timed.timeoutMs ?? DEFAULT_TIMEOUT_MS)), judge, timed, options.signal);
+    return isBootstrapped() ? send(options) : onceBootstrapped(options, send);
+  };
   const lists = new Lists(ask, source);
   const leases = new LeaseLists(lists);
 
@@ -236,7 +239,6 @@ export function createKvClient(router: Router, outages: OutageMonitor, changes: 
     call: (options: { readonly timeoutMs: number }) => Promise<T>,
   ): Promise<T | ReadFailure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-    if (isBootstrapped()) return await call({ ...options, timeoutMs });
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
     // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes
@@ -317,9 +319,11 @@ export function createKvClient(router: Router, outages: OutageMonitor, changes: 
     async get(key, options = {}) {
       refusePrefix("kv.get", options);
       refuseRevision("kv.get", options);
-      const found = await lists.read({ key, prefix: false }, options);
+      const found = await lists.rows({ key, prefix: false }, options);
       if (found.outcome !== "value") return found;
-      const { outcome, entries, revision, nodeInstanceNumber, node } = found;
+      const { outcome, rows, revision, nodeInstanceNumber, node } = found;
+      const decoded = entriesOf(rows, options);
+      const entries = Array.isArray(decoded) ? decoded : await decoded;
       return { outcome, entries, revision, nodeInstanceNumber, node, entry: entries[0] ?? null };
     },
     list: (prefix = "", options = {}) => lists.list(prefix, options),

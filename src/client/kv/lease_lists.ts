@@ -69,6 +69,10 @@ export class LeaseLists {
   }
 
   #ask(fields: Selection & Pick<LeasesRequest, "maxKeys">, options: Kv.KvLeaseOptions): Promise<Found> {
-    return this.lists.page<LeasesResult>("leases", { operation: "leases", ...fields }, options);
+    return this.lists.page<LeasesResult>(
+      "leases",
+      (timeoutMs) => ({ operation: "leases", timeoutMs, ...fields }),
+      options,
+    );
   }
 }

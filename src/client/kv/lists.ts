@@ -7,7 +7,7 @@ import { compareKeys } from "../../common/key_order.ts";
 import { folderOf, MAX_LIST_BYTES, type Selection } from "../../store/rows/listing.ts";
 import { withValue } from "../../store/rows/row.ts";
 import { revisionAt, revisionOf, type Row } from "../../store/steps.ts";
-import { nodeTimeoutMs, refusedRead, type Verdict } from "../transport/answers.ts";
+import { refusedRead, type Verdict } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
@@ -18,13 +18,13 @@ import type * as Kv from "./types.ts";
 
 /** The key of an internal option that replaces the conversion of rows to entries. */
 export const DECODE: unique symbol = Symbol("decode");
-export type Decoding = { readonly [DECODE]?: (rows: readonly Row[]) => Promise<Kv.KvEntry[]> };
+export type Decoding = { readonly [DECODE]?: (rows: readonly Row[]) => Kv.KvEntry[] | Promise<Kv.KvEntry[]> };
 
 type Options = Kv.KvReadOptions & Decoding & { readonly signal?: AbortSignal };
 export type Answer<Result> = Result & Pick<ClientResponse, "node" | "clusterId"> & { readonly outcome: "value" };
 type Page = Kv.KvReadOutcome<Kv.KvPage>;
 
-/** Asks the nodes. `request` receives the time that remains. */
+/** Asks the nodes. `request` receives the time that remains for the node. */
 export type Ask = <T>(
   request: (timeoutMs: number) => Question,
   options: Options,
@@ -64,7 +64,7 @@ export class Lists {
 
   /** Reads a key or a prefix with one request. Without a limit, that is refused as `too_large` above 2 MB. */
   async read(selection: Selection, options: Options): Promise<Page> {
-    return pageOf(await this.#rows(selection, options), options);
+    return pageOf(await this.rows(selection, options), options);
   }
 
   async *pages(prefix: string, options: Kv.KvListOptions): AsyncGenerator<Page, void, void> {
@@ -73,7 +73,7 @@ export class Lists {
     let last: Answer<ListedResult> | undefined;
     do {
       const cursor = last && { after: last.rows.at(-1)![0] };
-      const page = await this.#rows({ ...selection, ...cursor, limit: left }, options);
+      const page = await this.rows({ ...selection, ...cursor, limit: left }, options);
       if (page.outcome !== "value") return yield page;
       if (isReplaced(last, page)) return yield REPLACED;
       yield pageOf(page, options);
@@ -112,7 +112,7 @@ export class Lists {
     const { separator: _separator, ...range } = selection;
     const { key, after, within, limit = MAX_LIMIT } = selection;
     let wanted = limit;
-    let answer = await this.#rows({ ...range, limit }, options);
+    let answer = await this.rows({ ...range, limit }, options);
     if (answer.outcome !== "value") return answer;
     // The local copy of another node may be older.
     const node = options.local ? answer.node : options.node;
@@ -141,7 +141,7 @@ export class Lists {
       }
       const last: Answer<ListedResult> = answer;
       const end = last.rows.at(-1)![0];
-      answer = await this.#rows({ ...range, limit: wanted, after: end }, { ...options, ...call() });
+      answer = await this.rows({ ...range, limit: wanted, after: end }, { ...options, ...call() });
       if (answer.outcome !== "value") return explained(answer);
       if (isReplaced(last, answer)) return REPLACED;
       if (answer.nodeInstanceNumber < last.nodeInstanceNumber) return CHANGES_MISSED;
@@ -182,20 +182,20 @@ export class Lists {
     return stops.find((stop) => stop !== null) ?? parts.flat();
   }
 
-  #rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | ReadFailure> {
+  rows(selection: Selection, options: Options): Promise<Answer<ListedResult> | ReadFailure> {
     const { local = false, keysOnly = false } = options;
-    return this.page<ListedResult>("listed", { operation: "list", ...selection, keysOnly, local }, options);
+    const request = (timeoutMs: number): Question => ({ ...selection, operation: "list", keysOnly, local, timeoutMs });
+    return this.page<ListedResult>("listed", request, options);
   }
 
   /** Sends one request for keys or leases, and repeats it while the nodes are busy. */
   async page<Result extends ListedResult | LeasesResult>(
     result: Result["result"],
-    request: object,
+    request: Parameters<Ask>[0],
     options: Options,
   ): Promise<Answer<Result> | ReadFailure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
-    const question = (timeoutMs: number) => ({ ...request, timeoutMs: nodeTimeoutMs(timeoutMs) }) as Question;
     const judge = (response: ClientResponse): Verdict<Answer<Result> | ReadFailure> => {
       if (response.result === result) {
         return { kind: "final", value: { ...response, outcome: "value" } as unknown as Answer<Result> };
@@ -203,9 +203,13 @@ export class Lists {
       const refusal = refusedRead(response);
       return isTooLarge(refusal.value) ? { kind: "final", value: TOO_LARGE } : refusal;
     };
-    while (true) {
-      const leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
-      const found = await this.ask(question, withTimeLeft(options, timeoutMs, leftMs), judge);
+    for (let restMs = timeoutMs;; restMs = untilMs - performance.now()) {
+      const leftMs = Math.max(Math.ceil(restMs), 1);
+      const found = await this.ask(
+        request,
+        leftMs === timeoutMs ? options : withTimeLeft(options, timeoutMs, leftMs),
+        judge,
+      );
       const isBusy = found.outcome === "refused" && found.cause === "busy" && found.code !== "unavailable";
       if (!isBusy || untilMs - performance.now() <= 4 * BUSY_MS) return found;
       await pause(BUSY_MS);
@@ -284,18 +288,13 @@ export function isReplaced(
   return last?.clusterId !== undefined && last.clusterId !== page.clusterId;
 }
 
-function pageOf(found: Answer<ListedResult> | ReadFailure, { [DECODE]: decode }: Options): Page | Promise<Page> {
+export function entriesOf(rows: readonly Row[], { [DECODE]: decode }: Options): Kv.KvEntry[] | Promise<Kv.KvEntry[]> {
+  return decode ? decode(rows) : rows.map(entryOf);
+}
+
+async function pageOf(found: Answer<ListedResult> | ReadFailure, options: Options): Promise<Page> {
   if (found.outcome !== "value") return found;
   const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
   const resumeRevision = revisionAt(nodeInstanceNumber) - 1;
-  const pageWith = (entries: Kv.KvEntry[]): Page => ({
-    outcome,
-    entries,
-    revision,
-    resumeRevision,
-    nodeInstanceNumber,
-    node,
-    more,
-  });
-  return decode ? decode(rows).then(pageWith) : pageWith(rows.map(entryOf));
+  return { outcome, entries: await entriesOf(rows, options), revision, resumeRevision, nodeInstanceNumber, node, more };
 }

@@ -29,22 +29,21 @@ async function mapSlices<Item, Result>(items: readonly Item[], convert: (slice: 
   return results;
 }
 
-function entriesOf(rows: readonly Row[]): KvEntry[] {
-  return rows.map((row) => entryWith(row, encodeText));
+function decodingWith(encode: (text: string) => Uint8Array): Required<Decoding> {
+  const entriesOf = (rows: readonly Row[]): KvEntry[] => rows.map((row) => entryWith(row, encode));
+  return {
+    [DECODE]: (rows) =>
+      rows.length <= SLICE_ITEMS ? entriesOf(rows) : mapSlices(rows, entriesOf).then((slices) => slices.flat()),
+  };
 }
 
 /** The option that makes `kv.list` decode its rows in slices. */
-export const IN_SLICES: Decoding = {
-  [DECODE]: async (rows) => rows.length <= SLICE_ITEMS ? entriesOf(rows) : (await mapSlices(rows, entriesOf)).flat(),
-};
+export const IN_SLICES: Required<Decoding> = decodingWith(encodeText);
 
 const NO_BYTES = new Uint8Array();
 
-/** Like `IN_SLICES`, for a list that stays in memory while it is sent. Text gets its bytes later, from `withBytes`. */
-export const WITHOUT_BYTES: Decoding = {
-  [DECODE]: async (rows) =>
-    (await mapSlices(rows, (slice) => slice.map((row) => entryWith(row, () => NO_BYTES)))).flat(),
-};
+/** Like `IN_SLICES`, but text has no bytes. A list that stays in memory while it is sent gets them from `withBytes`. */
+export const WITHOUT_BYTES: Required<Decoding> = decodingWith(() => NO_BYTES);
 
 export function withBytes(entry: KvEntry): KvEntry {
   return entry.text === null ? entry : { ...entry, bytes: encodeText(entry.text) as KvEntry["bytes"] };

@@ -9,6 +9,7 @@ import type {
 } from "../../client/client.ts";
 import type { CallOptions } from "../../client/api/options.ts";
 import type { ReadFailure } from "../../client/api/outcomes.ts";
+import { DECODE } from "../../client/kv/lists.ts";
 import { excerptOf } from "../../store/limits.ts";
 import { instanceOf, revisionAt } from "../../store/steps.ts";
 import { outcomeToJson } from "./json.ts";
@@ -123,8 +124,10 @@ export function readEntry(
   key: string,
   local: boolean,
   keysOnly = false,
+  decoding: typeof IN_SLICES = IN_SLICES,
 ): ReturnType<PaxosClient["kv"]["get"]> {
-  return options.client.kv.get(key, Object.assign(readOptions(options, local), IN_SLICES, { keysOnly }));
+  const usual = { timeoutMs: TIMEOUT_MS, keysOnly, [DECODE]: decoding[DECODE] };
+  return options.client.kv.get(key, local ? { ...usual, ...readOptions(options, local) } : usual);
 }
 
 function rendered<View>(

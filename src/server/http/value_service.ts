@@ -19,6 +19,7 @@ import type { RequestTarget } from "./request_target.ts";
 import type { HttpRequest, Requester } from "./requests.ts";
 import { keyOf, writeOf } from "./value_requests.ts";
 import { type Body, type HttpResponse, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
+import { WITHOUT_BYTES } from "./slices.ts";
 import {
   CUT_OFF,
   LONG_POLL_MS,
@@ -171,7 +172,7 @@ export class ValueService {
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
     const { options } = this;
     if (key === ALL_VALUES) return await options.client.getOrQuery({ key, ...readOptions(options, isLocal) });
-    const found = await readEntry(options, key, isLocal);
+    const found = await readEntry(options, key, isLocal, false, WITHOUT_BYTES);
     if (found.outcome !== "value") return found;
     const entry = found.entries[0] ?? null;
     const value = entry && (format === "json" ? `${JSON.stringify(entryToJson(entry))}\n` : entry.text ?? entry.bytes);
