@@ -50,11 +50,6 @@ export function describeThrown(error: unknown): string {
   return describeBuiltInError(error) ?? (explain(error, MAX_REASON) || REFUSALS.noReason().text);
 }
 
-/** Like `describeThrown`, but without the errors and objects that it wraps, which a caller must not learn. */
-export function describeToCaller(error: unknown): string {
-  return describeBuiltInError(error, ({ message }) => message) ?? reasonOf(error);
-}
-
 /** Describes an error by its type and position, because its message can quote a value. */
 export function describeWithoutValues(error: unknown): string {
   if (!(error instanceof Error) && !isBuiltIn(error) && !isFromRuntime(error)) return `a thrown ${typeof error}`;
@@ -70,12 +65,9 @@ export function describeWithoutValues(error: unknown): string {
  * Returns the message and innermost source position of an error of the language or runtime; `null` for a deliberate
  * refusal.
  */
-export function describeBuiltInError(
-  error: unknown,
-  textOf = (error: Error): string => explain(error, MAX_DESCRIPTION),
-): string | null {
+export function describeBuiltInError(error: unknown): string | null {
   if (!isBuiltIn(error) && !isFromRuntime(error)) return null;
-  return withPlace(`${error.name}: ${textOf(error)}`, framesOf(error));
+  return withPlace(`${error.name}: ${explain(error, MAX_DESCRIPTION)}`, framesOf(error));
 }
 
 function withPlace(text: string, frames: readonly string[]): string {
