@@ -13,6 +13,9 @@ import { tryParse } from "../../common/json.ts";
 import { name as isName } from "../../protocol/wire/entry_shapes.ts";
 import { peerMessage, proposalId as isProposalId } from "../../protocol/wire/peer_shapes.ts";
 import { anything, flag, listOf, orNull, record, text, whole } from "../../protocol/wire/shapes.ts";
+import { steps } from "../../protocol/wire/store_shapes.ts";
+import type { ClientUpdate } from "../../protocol/requests.ts";
+import { updateOf } from "../../node/execution/updates.ts";
 import { TRACE_FORMAT } from "./trace.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 
@@ -52,6 +55,7 @@ const isState = record({
   accepted_id: orNull(isProposalId),
   accepted_value: anything,
 });
+const isOldUpdates = listOf(record({ value: orNull(text()) }, { key: text(), steps }, "keep"));
 const isNode = record({ node: isName, joins: flag, clock_rate: anything, clock_offset_ms: anything });
 const isDatagram = record({ from: text(), to: text(), type: text(), text: text(), sent_at: whole() });
 
@@ -103,13 +107,14 @@ class Reader {
     return 2 * this.members.filter((name) => names.has(name)).length > this.members.length;
   }
 
-  #decision({ id, entry, acceptedBy, promises }: Ballot): Decision {
+  #decision({ id, entry: value, acceptedBy, promises }: Ballot): Decision {
     const isKnown = this.#isQuorum(new Set(promises.keys()));
+    const entry = entryOf(value);
     return {
       instanceNumber: this.instanceNumber,
       proposalId: id,
-      text: describeEntry(entry ?? {}),
-      description: describeApplied(entry ?? {}, []),
+      text: describeEntry(entry),
+      description: describeApplied(entry, []),
       acceptedBy: [...acceptedBy].sort(),
       promises: isKnown ? [...promises].map(([acceptor, acceptedId]) => ({ acceptor, acceptedId })) : null,
       promisedEarlier: false,
@@ -176,6 +181,14 @@ class Reader {
     });
     return getOrInsert(this.#ballots, formatProposalId(id), create);
   }
+}
+
+/** A trace that release 0.9 has written has the clients' updates in place of operations. */
+function entryOf(json: unknown): Entry {
+  const { updates, ...entry } = Object(json);
+  if (isOldUpdates(updates) !== null) return entry;
+  const converted = (updates as ClientUpdate[]).map((update) => updateOf(update, false));
+  return { ...entry, operations: converted.filter((update) => "kind" in update) };
 }
 
 function deliveryOf({ kind, datagram }: Json) {
