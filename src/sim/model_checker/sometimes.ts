@@ -74,7 +74,7 @@ const masterChanged: ReachabilityCondition = {
 
 const added: ReachabilityCondition = {
   name: "a master adds a value",
-  holds: (_, { decisions }) => decisions.some(({ entry }) => "updates" in JSON.parse(entry)),
+  holds: (_, { decisions }) => decisions.some(({ entry }) => "operations" in JSON.parse(entry)),
 };
 
 const raced: ReachabilityCondition = {
