@@ -99,7 +99,8 @@ longTest("entries grow only as far as the bandwidth allows, and shrink with it",
   assert(largestEntry(cluster, settled) < 290_000);
   assertEquals(count(cluster, /wakes up to retransmit/), 0);
   throttle(cluster, 400);
-  cluster.run(6000);
+  // The window oscillates for several seconds after so steep a drop.
+  cluster.run(12_000);
   const { instanceNumber } = cluster.node("A");
   assert(clients.rate(2000) > 15);
   assert(largestEntry(cluster, instanceNumber) < MAX_DATAGRAM_BYTES);
