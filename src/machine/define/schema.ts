@@ -19,7 +19,7 @@ interface Issue {
   readonly path?: Path;
 }
 
-type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[] };
+export type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[] };
 
 /**
  * Maximum length of the path in a refusal. Refusals are truncated, so long keys would otherwise push out the message.

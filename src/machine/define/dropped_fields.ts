@@ -1,0 +1,113 @@
+// Finds the fields of a value that a schema ignores. Most libraries strip unknown fields, and the standard cannot
+// describe a schema. A field that the output lacks may also have been renamed by a transform, so the value is validated
+// again with that field spoilt: the schema ignores the field if that makes no difference.
+import { isObjectPrototype } from "../../common/realm.ts";
+import { type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
+
+type Field = readonly (string | number)[];
+type Container = Record<PropertyKey, unknown>;
+
+/** Maximum extra validations of a value, which keeps the time linear. Undecided fields then count as used. */
+const MAX_PROBES = 64;
+
+/**
+ * Returns the paths of the fields of `input`, at any depth, that the schema has ignored in making `output`. `input`
+ * must be as it was before the validation, since some schemas change it in place.
+ */
+export function droppedFields(schema: StandardSchema, input: unknown, output: unknown): Path[] {
+  const missing = missingFields(input, output, [], []);
+  if (missing.length === 0) return [];
+  const dropped: Field[][] = [];
+  const groups = [missing];
+  let repeated: Validation | undefined;
+  const repeat = () => (repeated ??= probe(schema, input, [])).value;
+  for (let count = 0; count < MAX_PROBES && groups.length > 0; count++) {
+    const fields = groups.shift()!;
+    const { value, issues } = probe(schema, input, fields);
+    if (!issues && (isSame(value, output) || isSame(value, output, repeat()))) dropped.push(fields);
+    else groups.push(...narrow(input, fields, issues ?? []).filter((group) => group.length > 0));
+  }
+  return dropped.flat();
+}
+
+/** Adds to `found` the outermost parts of `input` that `output` does not have in the same place. */
+function missingFields(input: unknown, output: unknown, path: (string | number)[], found: Field[]): Field[] {
+  if (input === output || !isPlain(input)) return found;
+  for (const name of Array.isArray(input) ? input.keys() : Object.keys(input)) {
+    const part = input[name];
+    const kept = isPlain(output) && Object.hasOwn(output, name) ? output[name] : undefined;
+    if (part === kept || part === undefined) continue;
+    path.push(name);
+    if (kept === undefined) found.push([...path]);
+    else missingFields(part, kept, path, found);
+    path.pop();
+  }
+  return found;
+}
+
+/** Validates a copy of the input in which the fields have values that no schema is likely to accept. */
+function probe(schema: StandardSchema, input: unknown, fields: readonly Field[]): Validation {
+  const copy = copyOf(input);
+  for (const field of fields) {
+    const parent = valueAt(copy, field.slice(0, -1)) as Container;
+    // A schema may ask only whether the value is truthy.
+    parent[field.at(-1)!] = parent[field.at(-1)!] ? NaN : Symbol();
+  }
+  try {
+    return validate(schema, copy);
+  } catch {
+    return { issues: [] };
+  }
+}
+
+/** The schema uses at least one of the fields. Returns the groups of fields that it may still ignore. */
+function narrow(input: unknown, fields: Field[], issues: NonNullable<Validation["issues"]>): Field[][] {
+  const idOf = (path: Path) => JSON.stringify(Array.from(path, (segment) => String(keyOf(segment))));
+  const named = new Set(issues.map(({ path = [] }) => idOf(path)));
+  const isUsed = (field: Field) => fields.length === 1 || named.has(idOf(field));
+  const used = fields.filter(isUsed);
+  if (used.length === 0) return [fields.slice(0, fields.length >> 1), fields.slice(fields.length >> 1)];
+  const inner = used.flatMap((field) => missingFields(valueAt(input, field), undefined, [...field], []));
+  return [fields.filter((field) => !isUsed(field)), inner];
+}
+
+/**
+ * Whether `value` equals `output`. `repeated` is a second output for the same input: parts in which those two differ,
+ * such as a generated ID, are not compared.
+ */
+function isSame(value: unknown, output: unknown, repeated: unknown = output): boolean {
+  if (Object.is(value, output)) return true;
+  if (typeof output !== "object" || output === null) return !Object.is(output, repeated);
+  if (typeof value !== "object" || value === null) return false;
+  const parts = partsOf(value);
+  const expected = partsOf(output);
+  const again = partsOf(Object(repeated));
+  return parts.length === expected.length && parts.every((part, index) => isSame(part, expected[index], again[index]));
+}
+
+function partsOf(value: object): unknown[] {
+  if (value instanceof Date) return [value.getTime()];
+  return Symbol.iterator in value ? [...value as Iterable<unknown>] : Object.entries(value).flat();
+}
+
+/** Copies the lists and plain objects of a value. */
+export function copyOf(value: unknown): unknown {
+  if (!isPlain(value)) return value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  const copy = { ...value };
+  for (const name in copy) if (typeof copy[name] === "object") copy[name] = copyOf(copy[name]);
+  return copy;
+}
+
+function isPlain(value: unknown): value is Container {
+  if (typeof value !== "object" || value === null) return false;
+  return Array.isArray(value) || isObjectPrototype(Object.getPrototypeOf(value) ?? Object.prototype);
+}
+
+function valueAt(root: unknown, field: Field): unknown {
+  return field.reduce((value, name) => (value as Container)[name], root);
+}
+
+function keyOf(segment: Path[number]): PropertyKey {
+  return typeof segment === "object" ? segment.key : segment;
+}
