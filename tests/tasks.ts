@@ -49,6 +49,10 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "actions": ["tests/torture/actions/run.ts", "10,000 actions against a failing service, with kills and a deploy"],
     "archive": ["tests/torture/archive/run.ts", "Backups against an archive, through kills, a restore and a recovery"],
     "deploys": ["tests/torture/deploys/run.ts", "A fix, a rollback, a conversion and a new index, with kills"],
+    "releases": [
+      "tests/torture/deploys/releases/run.ts",
+      "Harmless and harmful releases, each rolled out in every way",
+    ],
     "indexes": ["tests/torture/deploys/indexes.ts", "Add, change and break indexes under load"],
     "rotation": ["tests/torture/rotation.ts", "Rotate tokens and certificates under load, without a failed request"],
     "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],
