@@ -49,7 +49,7 @@ export class OldLimits {
     const before = this.#size();
     let refusal = change();
     store.endEmptyLeases();
-    const provisional = store.provisional(revision);
+    const provisional = store.provisional();
     refusal ??= this.#overQuota(before, origin) ??
       exceededLimit(store, before, provisional, { reserveBytes: Infinity, reserveKeys: Infinity }, quota) ??
       this.#lackOfSpace(before, origin);

@@ -119,7 +119,9 @@ class Trial {
     // A new command without an output stayed pending, with all after it.
     if (isNew && output === null) return false;
     const call = invocationOf(update);
-    const base: Commit = { kind: "commit", call, writes: [], skips, ...(output?.isCut && { isCut: true }) };
+    // The combined calls shared the last of their positions, so the parts before it are empty.
+    const partEnds = Array<number>(skips).fill(0);
+    const base: Commit = { kind: "commit", call, writes: [], partEnds, ...(output?.isCut && { isCut: true }) };
     const commit = isNew ? this.#call(base, output!) : { ...base, failure: REFUSALS.duplicate() };
     this.operations.push("session" in call ? { ...commit, session: call.session } : commit);
     if (isNew && "session" in call) this.#record(update, commit.failure, commit.result);
@@ -202,9 +204,7 @@ class Trial {
     const token = folded === undefined && "token" in call && { token: call.token! };
     const output = { writes, ...token, ...(failure && { failure }), ...(result !== undefined && { result }) };
     const origin = this.#originOf(call, writes, failure === undefined);
-    const commit = failure && writes.length === 0
-      ? { ...base, failure }
-      : this.#commit(base, { ...output, ...(folded && { folded }) }, origin);
+    const commit = failure && writes.length === 0 ? { ...base, failure } : this.#commit(base, output, origin);
     if (call.kind !== "timer" || commit.failure === undefined) return commit;
     const { code } = commit.failure;
     const isRetried = failure ? lacksRoom || code === "unavailable" : causeOfCode(code) === "no_room";

@@ -3,7 +3,7 @@ import { unmetExpectation } from "./conditions.ts";
 import { chargeGrowth } from "./growth_by_token.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_CHANGE_BYTES, MAX_KEYS, MAX_LEASE_BYTES } from "./limits.ts";
 import { isLong, keepResult } from "./long_results.ts";
-import type { Operation, Outcome, Policy } from "./operations.ts";
+import type { Commit, Operation, Outcome, Policy } from "./operations.ts";
 import { type Refusal, REFUSALS } from "./refusals.ts";
 import { changeBytes, jsonBytesOf, OVERHEAD_BYTES } from "./rows/changes.ts";
 import { attributesOf } from "./rows/row.ts";
@@ -30,7 +30,7 @@ export function applyOperation(store: Store, operation: Operation, revision: num
   let refusal = change(store, operation, revision, policy);
   if (refusal === null) {
     if (leases.size > 0) store.endEmptyLeases();
-    const provisional = store.provisional(revision);
+    const provisional = store.provisional();
     refusal = exceededLimit(store, before, provisional, policy, quota);
     if (refusal === null) {
       chargeGrowth(store, operation, rows.bytes - before.rowBytes);
@@ -57,8 +57,8 @@ function change(store: Store, operation: Operation, revision: number, policy: Po
     case "transaction":
       return runSteps({ store, revision, policy }, operation.steps);
     case "commit": {
-      const { session, writes, result } = operation;
-      for (const [key, value] of writes) store.write(key, value, revision);
+      const { session, result } = operation;
+      writeParts(store, operation, revision);
       const growth = session !== undefined && isLong(result) ? keepResult(store, session[1], result, revision) : 0;
       return growth > 0 && store.leases.bytes > MAX_RESULT_SHARE * MAX_LEASE_BYTES ? REFUSALS.resultsFull() : null;
     }
@@ -70,13 +70,22 @@ function change(store: Store, operation: Operation, revision: number, policy: Po
   }
 }
 
+/** The writes after the last part get the commit's own revision. */
+function writeParts(store: Store, { writes, partEnds = [] }: Commit, revision: number): void {
+  let part = 0;
+  writes.forEach(([key, value], index) => {
+    while (part < partEnds.length && index >= partEnds[part]!) part++;
+    store.write(key, value, revision - partEnds.length + part);
+  });
+}
+
 /** Undoes the provisional changes, and counts that work towards a full instance. */
 export function rollBack(store: Store, { kind }: Operation): void {
   const { rows, leases } = store;
-  const count = rows.replaced.size + leases.replaced.size;
+  const count = rows.replaced.length + leases.replaced.length;
   if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
   // A short transaction can delete large values, which are measured and hashed again when they return.
-  for (const { old } of kind === "put" ? [] : rows.replaced.values()) store.wastedWeight += old?.[1].length ?? 0;
+  for (const { old } of kind === "put" ? [] : rows.replaced) store.wastedWeight += old?.[1].length ?? 0;
   store.rollBack();
 }
 
@@ -103,7 +112,7 @@ export function exceededLimit(
   }
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return REFUSALS.tooManyChanges(MAX_CHANGE_BYTES);
   // The end of a lease cannot be refused, so the size of its keys is limited now.
-  for (const { item } of leases.size === 0 ? [] : rows.replaced.values()) {
+  for (const { item } of leases.size === 0 ? [] : rows.replaced) {
     const id = attributesOf(item).lease;
     if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
     return REFUSALS.leaseTooLarge(id, MAX_CHANGE_BYTES);

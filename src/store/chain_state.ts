@@ -122,7 +122,7 @@ export class ChainState {
     let position = -1;
     for (const operation of operations) {
       const { kind, session } = operation;
-      position += 1 + (kind === "commit" ? operation.skips ?? 0 : 0);
+      position += 1 + (kind === "commit" ? operation.partEnds?.length ?? 0 : 0);
       // An operation after the last position would have no revision of its own.
       if (position >= POSITIONS - 1 || isInstanceFull(store)) break;
       if (kind === "commit" || (kind === "transaction" && operation.restores && this.hasMachine)) {

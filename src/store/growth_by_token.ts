@@ -18,7 +18,7 @@ export function chargeGrowth(store: Store, operation: Operation, total: number):
   const growth = new Map<string, number>();
   // The first collection gets the rest of the total, so that its old values need not be measured again.
   let first: string | undefined;
-  for (const [key, { old, bytes }] of store.rows.replaced) {
+  for (const { key, old, bytes } of store.rows.replaced) {
     const collection = collectionOf(key);
     first ??= collection;
     if (collection === first) continue;

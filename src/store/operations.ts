@@ -75,14 +75,17 @@ export interface Rejection {
 
 /** What a call did when the proposer ran it. */
 export interface Output {
-  /** Its writes, to distinct keys. */
+  /** Its writes. Those of one revision have distinct keys. */
   readonly writes: readonly Write[];
   /** What it has returned, as JSON. */
   readonly result?: string;
   /** Why it has failed. The writes then only record that failure. */
   readonly failure?: Refusal;
-  /** The commands of the timers that have run right after it, and whose writes are included. */
-  readonly folded?: readonly string[];
+  /**
+   * For each command of a batch that has run, the index at which its part of `writes` ends. The parts have the
+   * revisions right before the commit's own, and take effect together or not at all.
+   */
+  readonly partEnds?: readonly number[];
 }
 
 /**
@@ -96,8 +99,6 @@ export interface Commit extends Output {
   readonly session?: SessionTag;
   /** The HTTP token to which the store charges its growth. */
   readonly token?: string;
-  /** How many positions of the instance it uses before its own: one for each call that it combines. */
-  readonly skips?: number;
   /** Exceptions from the store's rules. */
   readonly policy?: Policy;
   /** What the proposer has run. It is there for logs and metrics, and has no effect on the state. */

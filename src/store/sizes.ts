@@ -79,7 +79,7 @@ export function outputBytes(output: Output): number {
   if (output === lastOutput?.[0]) return lastOutput[1];
   let bytes = valueBytes(output.result ?? output.failure?.text ?? "");
   if (output.failure?.data !== undefined) bytes += valueBytes(output.failure.data);
-  if (output.folded !== undefined) bytes += valueBytes(output.folded);
+  if (output.partEnds !== undefined) bytes += valueBytes(output.partEnds);
   for (const part of output.writes) bytes += valueBytes(part) + 1;
   lastOutput = [output, bytes];
   return bytes;

@@ -148,13 +148,13 @@ export class Store {
   /** Sets or deletes a key provisionally. Without `attributes`, it keeps only its lock index. */
   write(key: string, value: string | null, revision: number, attributes?: KeyAttributes): void {
     const { rows } = this.contents;
-    if (value === null) return rows.set(key, undefined);
+    if (value === null) return rows.set(key, undefined, revision);
     const old = rows.get(key);
     const { lockIndex } = attributesOf(old);
     const created = old === undefined ? revision : createRevisionOf(old);
     attributes ??= lockIndex ? { lockIndex } : undefined;
     // Sharing the old row's key would leave holes around it in the heap.
-    rows.set(key, createRow(unhashedCopy(key), value, revision, created, attributes));
+    rows.set(key, createRow(unhashedCopy(key), value, revision, created, attributes), revision);
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are deleted or released. */
@@ -167,7 +167,7 @@ export class Store {
     for (const key of keys) {
       const row = this.rows.get(key);
       const { lease: _, ...attributes } = attributesOf(row);
-      if (lease.behavior !== "release") this.rows.set(key, undefined);
+      if (lease.behavior !== "release") this.write(key, null, revision);
       else this.write(key, row![1], revision, Object.keys(attributes).length > 0 ? attributes : undefined);
     }
     this.leases.set(lease.id, delayedKeys.length > 0 ? { ...lease, revision, delayedKeys } : undefined);
@@ -178,11 +178,10 @@ export class Store {
    * since. The end of a lease cannot be refused, so this is the last moment to limit the keys that it delays.
    */
   mayDelayMoreKeys(): boolean {
+    const changedLeases = new Set(this.leases.replaced.map(({ key }) => key));
     const wasDelayed = (key: string, old: Row | undefined) =>
-      [...this.contents.delays.get(key) ?? []].some((id) =>
-        this.leases.replaced.has(id) && id !== attributesOf(old).lease
-      );
-    return [...this.rows.replaced].some(([key, { old, item }]) => {
+      [...this.contents.delays.get(key) ?? []].some((id) => changedLeases.has(id) && id !== attributesOf(old).lease);
+    return this.rows.replaced.some(({ key, old, item }) => {
       const id = attributesOf(item).lease;
       return (id !== undefined && id !== attributesOf(old).lease && !!this.lease(id)?.lockDelayMs) ||
         wasDelayed(key, old);
@@ -191,7 +190,7 @@ export class Store {
 
   /** Ends the `endsWhenEmpty` leases that the provisional changes have left without keys. */
   endEmptyLeases(): void {
-    for (const { old } of this.rows.replaced.values()) {
+    for (const { old } of this.rows.replaced) {
       const id = attributesOf(old).lease;
       if (id !== undefined && this.lease(id)?.endsWhenEmpty && !this.contents.keysByLease.has(id)) {
         this.leases.set(id, undefined);
@@ -199,19 +198,19 @@ export class Store {
     }
   }
 
-  /** Returns what the update with this revision has changed so far. */
-  provisional(revision: number): Provisional {
+  /** Returns what the current operation has changed so far. */
+  provisional(): Provisional {
     const { rows, leases } = this;
     const changes: Change[] = [];
     let weight = OVERHEAD_BYTES;
-    for (const [key, { old, item, bytes }] of rows.replaced) {
+    for (const { key, revision, old, item, bytes } of rows.replaced) {
       if (item === old) continue;
       const change: Change = item ?? [key, null, instanceOf(revision), revision % POSITIONS];
       changes.push(change);
       // The table has just measured the row.
       weight += OVERHEAD_BYTES + (item && !hasAttributes(item) ? jsonBytesOfRow(item, bytes) : changeBytes(change));
     }
-    for (const [id, { old, item }] of leases.replaced) {
+    for (const { key: id, old, item } of leases.replaced) {
       if (item === old) continue;
       changes.push(item ?? id);
       weight += OVERHEAD_BYTES + changeBytes(item ?? id);
@@ -220,12 +219,12 @@ export class Store {
   }
 
   /** Makes the provisional changes final, and records them for the history and for the revisions of lists. */
-  commit(revision: number, { changes, weight }: Provisional = this.provisional(revision)): void {
+  commit(revision: number, { changes, weight }: Provisional = this.provisional()): void {
     this.assertRising(revision);
     const deleted: (readonly [string, number])[] = [];
     for (const change of changes) {
       this.#committed.push(change);
-      if (isKeyChange(change) && change[1] === null) deleted.push([change[0], revision]);
+      if (isKeyChange(change) && change[1] === null) deleted.push([change[0], revisionOf(change)]);
     }
     if (changes.length > 0) this.#committedWeight += weight;
     if (deleted.length > 0) {
@@ -233,7 +232,7 @@ export class Store {
       const floor = deletions.at(-MAX_DELETIONS - 1)?.[1] ?? this.#revisions.floor;
       this.#revisions = { ...this.#revisions, deletions: deletions.slice(-MAX_DELETIONS), floor };
     }
-    for (const [id, { old }] of this.leases.replaced) {
+    for (const { key: id, old } of this.leases.replaced) {
       const liveSince = old?.delayedKeys === undefined ? old?.createRevision : undefined;
       if (this.lease(id)?.createRevision === liveSince) continue;
       this.#revisions = { ...this.#revisions, leasesRevision: revision };

@@ -24,7 +24,7 @@ export function runSteps(scope: Scope, steps: readonly Step[]): Refusal | null {
     const failure = ("key" in step ? unmetCondition(step, rows.get(step.key)) : null) ?? run(scope, step);
     if (failure !== null) return "text" in failure ? failure : REFUSALS.step(index, failure);
     // Give up early, because undoing takes as long again.
-    if (rows.replaced.size > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
+    if (rows.replaced.length > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
   }
   return null;
 }
@@ -51,7 +51,7 @@ function run(scope: Scope, step: Step): FailedStep | Refusal | null {
     case "set":
       return set(scope, step);
     case "delete":
-      return step.prefix ? deletePrefix(store, step.key) : writeKey(scope, step.key, null);
+      return step.prefix ? deletePrefix(scope, step.key) : writeKey(scope, step.key, null);
     case "grant": {
       const { op: _, lease: id, ...options } = step;
       if (store.leases.get(id) !== undefined) return STEP_FAILURES.leaseExists(id);
@@ -68,7 +68,7 @@ function run(scope: Scope, step: Step): FailedStep | Refusal | null {
   }
 }
 
-function deletePrefix(store: Store, prefix: string): Refusal | null {
+function deletePrefix({ store, revision }: Scope, prefix: string): Refusal | null {
   const keys: string[] = [];
   let bytes = 0;
   for (const [key] of store.rows.withPrefix(prefix)) {
@@ -77,12 +77,12 @@ function deletePrefix(store: Store, prefix: string): Refusal | null {
     store.wastedWeight += bytes;
     return TOO_MANY_CHANGES;
   }
-  for (const key of keys) store.rows.set(key, undefined);
+  for (const key of keys) store.write(key, null, revision);
   return null;
 }
 
 function set(scope: Scope, step: SetStep): FailedStep | Refusal | null {
-  const { store } = scope;
+  const { store, revision } = scope;
   const { key, value, acquire, keepLease } = step;
   const old = store.rows.get(key);
   const { lease: holder, lockIndex = 0 } = attributesOf(old);
@@ -97,6 +97,8 @@ function set(scope: Scope, step: SetStep): FailedStep | Refusal | null {
   if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);
   const refusal = writeKey(scope, key, value, attributes);
   // A row that is put back counts as no change.
-  if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) store.rows.set(key, old);
+  if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) {
+    store.rows.set(key, old, revision);
+  }
   return refusal;
 }

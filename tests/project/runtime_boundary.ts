@@ -8,7 +8,7 @@ const MACHINE = "src/machine/";
  */
 const RUNTIME_FILES: readonly RegExp[] = [
   /^run\/(\w*runtime\w*|background_work|call_counts|maintenance|reports|scheduler|time_\w+)\.ts$/,
-  /^run\/commands\/(combined_outputs|command_runner|entry_\w+|reservation|speculation)\.ts$/,
+  /^run\/commands\/(batch_output|command_runner|entry_\w+|reservation|speculation)\.ts$/,
   /^run\/queries\/(?!read_set\.ts)/,
   /^deploys\/(?!(bound_calls|build_id|data_version|deploy_record|layout)\.ts)/,
   /^indexes\/(index_health|indexer|schema_checks)\.ts$/,

@@ -27,7 +27,7 @@ class Writes {
     const { random, store } = this;
     const key = randomKey(random);
     const at = this.instanceNumber++;
-    store.rows.set(key, random.chance(0.3) ? undefined : [key, "x".repeat(random.pick([0, 5, 60])), at]);
+    store.write(key, random.chance(0.3) ? null : "x".repeat(random.pick([0, 5, 60])), revisionAt(at));
     store.commit(revisionAt(at));
   }
 }

@@ -15,9 +15,8 @@ export interface MachineOptions extends CallOptions {
 /** The options of `connect` that a single call cannot change. */
 export interface ConnectionOptions extends MachineOptions {
   /**
-   * Whether the commands of one turn of the event loop are sent together, which is faster. They then share a revision,
-   * so watches and archives get only their last write of each item, and a later write may overtake them. The default
-   * is `true`.
+   * Whether the commands of one turn of the event loop are sent together, which is faster. A later write may overtake
+   * them. The default is `true`.
    */
   readonly batchCommands?: boolean | undefined;
 }

@@ -3,8 +3,8 @@
 // look for due timers.
 import { tryParse } from "../../common/json.ts";
 import type { Keys } from "../program.ts";
-import { MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
-import { actionOfResult, ALL_TIMERS, paddedTime } from "../timers/timer_rows.ts";
+import { MACHINE_PREFIX } from "../machine_keys.ts";
+import { ALL_TIMERS, paddedTime } from "../timers/timer_rows.ts";
 
 export const ACTION_PREFIX = `${ALL_TIMERS}_actions/`;
 export const QUEUE_PREFIX = `${MACHINE_PREFIX}.actions/`;
@@ -56,13 +56,6 @@ export function isActionName(name: unknown): name is string {
 
 export function isRunning({ state }: ActionRecord): boolean {
   return state === "running" || state === "suspect";
-}
-
-/** Returns whether this is one of the two rows that an action has while its result waits. */
-export function isResultKey(key: string): boolean {
-  return key.startsWith(TIMER_PREFIX)
-    ? actionOfResult(key.slice(TIMER_PREFIX.length)) !== null
-    : key.startsWith(RESULT_PREFIX);
 }
 
 /** Returns the prefix of a queue's rows, which continue with `TIME/ID`. */

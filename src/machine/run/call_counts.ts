@@ -26,12 +26,10 @@ export class CallCounts {
   /** Counts the commands of a chosen entry: each one once, however often it was sent or run. */
   applied(results: readonly CommitResult[]): void {
     for (const result of results) {
-      const { call, folded } = result.operation;
+      const { call } = result.operation;
       if (!result.isNew || result.kind === "unknown" || call.kind === "maintenance") continue;
       if (call.kind !== "batch") this.count(callOf(call), result.kind === "refused" ? result.code : null);
-      if (result.kind !== "applied") continue;
-      if (call.kind === "batch") this.#countBatch(call.commands, result.result);
-      folded?.forEach((name) => this.count(new Call("timer", name), null));
+      else if (result.kind === "applied") this.#countBatch(call.commands, result.result);
     }
   }
 

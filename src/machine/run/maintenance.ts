@@ -1,4 +1,4 @@
-import { isResultKey } from "../actions/rows.ts";
+import { isResultKey } from "../timers/timer_rows.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { commandOf } from "../timers/timer_queue.ts";
 import { describeText } from "../../store/entry_text.ts";

@@ -47,6 +47,19 @@ export function actionOfResult(timerId: string): string | null {
   return timerId.startsWith(RESULT_MARK, TIME_DIGITS) ? timerId.slice(TIME_DIGITS + RESULT_MARK.length) : null;
 }
 
+export function isResultKey(timerKey: string): boolean {
+  return actionOfResult(timerKey.slice(TIMER_PREFIX.length)) !== null;
+}
+
+/**
+ * Returns the timer's key, without its time if it is a result. Each proposer of a report gives the result another time,
+ * and one endless result would otherwise count as several, which suspends its command.
+ */
+export function timelessKey(key: string): string {
+  const action = actionOfResult(key.slice(TIMER_PREFIX.length));
+  return action === null ? key : resultKey(0, action);
+}
+
 /** Returns the key that a timer has once it has failed. */
 export function failedKeyOf(id: string): string {
   return (actionOfResult(id) === null ? FAILED_PREFIX : KEPT_PREFIX) + id;

@@ -9,8 +9,14 @@ import { Execution } from "../../node/execution/execution.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Output } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
-import type { Row } from "../../store/steps.ts";
-import { BATCHED_COMMANDS_RULE, BATCHED_QUERIES_RULE, TOKEN_RULE, unbatched } from "../checkers/batches.ts";
+import { revisionOf, type Row } from "../../store/steps.ts";
+import {
+  BATCHED_COMMANDS_RULE,
+  BATCHED_QUERIES_RULE,
+  OWN_REVISION_RULE,
+  TOKEN_RULE,
+  unbatched,
+} from "../checkers/batches.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Subject } from "../storms/subject.ts";
@@ -22,10 +28,11 @@ import { withParts } from "../world/with_parts.ts";
 const Diary = machine({
   name: "diary",
   idempotencyTtlMs: 60_000,
-  collections: { notes: collection<string, number>() },
+  collections: { notes: collection<string, number>(), latest: collection<string, number>() },
   commands: {
-    note({ notes }, length: number, { id }) {
+    note({ notes, latest }, length: number, { id }) {
       notes.set(id, notes.scan().length + 1);
+      latest.set("number", notes.get(id)!);
       return [notes.get(id), "-".repeat(length)];
     },
   },
@@ -33,7 +40,10 @@ const Diary = machine({
   queries: { all: ({ notes }, length: number) => [notes.scan(), "-".repeat(length)] },
 });
 
-/** The results of each instance must count up from the notes before it to those after it. */
+/**
+ * The results of each instance must count up from the notes before it to those after it. The history must have each new
+ * number in its note and as the latest, under the revision of its command.
+ */
 function diaryChecker(chain: TrueChain): Checker {
   const notesBefore = (instanceNumber: number): number =>
     (chain.before(instanceNumber)?.machine as Row[])?.filter(([key]) => key.startsWith("_machine/notes/")).length;
@@ -42,15 +52,30 @@ function diaryChecker(chain: TrueChain): Checker {
       if (effect.kind !== "chosen") return null;
       const { instanceNumber, results } = effect;
       let count = notesBefore(instanceNumber);
-      const numbers = unbatched(results).flatMap(({ call, isNew, result }) =>
-        isNew && result !== undefined ? fromJson<number[]>(result).slice(0, 1).map((n) => [n, call] as const) : []
-      );
-      const isInOrder = numbers.every(([n, { idempotencyKey }]) => (idempotencyKey && n <= count) || n === ++count);
+      const numbers: number[] = [];
+      const expected: string[] = [];
+      let isInOrder = true;
+      for (const { call, isNew, result, revision } of unbatched(results)) {
+        if (!isNew || result === undefined) continue;
+        const [number] = fromJson<[number]>(result);
+        numbers.push(number);
+        if (call.idempotencyKey !== undefined && number <= count) continue;
+        isInOrder &&= number === ++count;
+        expected.push(`notes ${number} at ${revision}`, `latest ${number} at ${revision}`);
+      }
       const after = notesBefore(instanceNumber + 1);
-      if (isInOrder && after === count) return null;
-      const message = `instance ${instanceNumber} returns the numbers [${numbers.map(([n]) => n)}], ` +
-        `and leads from ${notesBefore(instanceNumber)} notes to ${after}`;
-      return { kind: "exactly-once", rule: BATCHED_COMMANDS_RULE, message };
+      if (!isInOrder || after !== count) {
+        const message = `instance ${instanceNumber} returns the numbers [${numbers}], ` +
+          `and leads from ${notesBefore(instanceNumber)} notes to ${after}`;
+        return { kind: "exactly-once", rule: BATCHED_COMMANDS_RULE, message };
+      }
+      const actual = chain.changesOf(instanceNumber)?.flatMap((change) => {
+        const name = /^_machine\/(notes|latest)\//.exec(change[0])?.[1];
+        return name === undefined ? [] : `${name} ${change[1]} at ${revisionOf(change)}`;
+      });
+      if (actual === undefined || String(actual) === String(expected)) return null;
+      const message = `the history of instance ${instanceNumber} has [${actual}] instead of [${expected}]`;
+      return { kind: "linearizability", rule: OWN_REVISION_RULE, message };
     },
   };
 }
@@ -90,7 +115,7 @@ class KeepsLeftOutWrites extends CommandRunner {
     const done = super.complete(entry, selection, { ...source, speculate });
     const commit = done.operations?.at(-1);
     if (commit?.kind !== "commit" || commit.call.kind !== "batch" || last === null) return done;
-    const writes = [...new Map([...commit.writes, ...last.writes].map((write) => [write[0], write])).values()];
+    const writes = [...commit.writes, ...last.writes.filter((write) => !commit.writes.includes(write))];
     return { ...done, operations: done.operations!.with(-1, { ...commit, writes }) };
   }
 }

@@ -12,6 +12,7 @@ import type { Checker, Running } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
 
 export const BATCHED_COMMANDS_RULE = "the commands of a batch run one by one, and one without a result has no effect";
+export const OWN_REVISION_RULE = "the history has the writes of each command under a revision of its own";
 export const BATCHED_QUERIES_RULE = "a batch of queries sees every update that was chosen before it arrived";
 export const TOKEN_RULE = "a query with a token sees the command of that token";
 
@@ -24,6 +25,7 @@ export interface CommandResult {
   readonly isNew: boolean;
   readonly isApplied: boolean;
   readonly result?: string | undefined;
+  readonly revision?: number | undefined;
 }
 
 /** Returns the clients' commands. A new batch stands for those that it has results for. */
@@ -31,16 +33,17 @@ export function unbatched(results: readonly OperationResult[]): CommandResult[] 
   return results.flatMap((whole): CommandResult[] => {
     const { operation, isNew } = whole;
     const call = operation.kind === "commit" ? operation.call : undefined;
-    const text = whole.kind === "applied" ? whole.result : undefined;
-    if (call?.kind === "command") return [{ call, isNew, isApplied: whole.kind === "applied", result: text }];
+    const { result: text, revision } = whole.kind === "applied" ? whole : {};
+    if (call?.kind === "command") return [{ call, isNew, isApplied: whole.kind === "applied", result: text, revision }];
     if (call?.kind !== "batch" || !isNew || text === undefined) return [];
     const commands = commandsOf(call);
-    return fromJson<BatchResult[]>(text).map((result, at) => (
+    return fromJson<BatchResult[]>(text).map((result, at, { length }) => (
       {
         call: commands[at]!,
         isNew,
         isApplied: !Array.isArray(result),
         result: typeof result === "string" ? result : undefined,
+        revision: revision! - length + at,
       }
     ));
   });

@@ -28,7 +28,7 @@ export class ValidityChecker implements Checker {
 
   proposed(value: string): void {
     this.#proposed.add(value);
-    // An entry has only the start of a report whose results were folded into it.
+    // An entry has only the start of a report whose results run right after it.
     if (value.startsWith('[".actions.finish"')) this.#proposed.add(excerptOf(value));
   }
 

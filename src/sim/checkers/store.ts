@@ -50,7 +50,7 @@ export class StoreChecker implements Checker {
     for (const result of results) {
       const { operation: update, isNew } = result;
       const applied = result.kind === "applied";
-      position += 1 + (update.kind === "commit" ? update.skips ?? 0 : 0);
+      position += 1 + (update.kind === "commit" ? update.partEnds?.length ?? 0 : 0);
       if (!isNew || result.kind === "unknown" || (update.kind !== "put" && update.kind !== "transaction")) continue;
       if (result.kind === "refused" && causeOfCode(result.code) === "no_room") continue;
       const id = this.#requestIds.get(String(update.session)) ?? "";

@@ -2,6 +2,8 @@ import type { MachineState } from "../../machine/run/machine_state.ts";
 import type { Snapshot } from "../../store/chain_state.ts";
 import type { Entry } from "../../store/entry.ts";
 import { instanceAfter } from "../../protocol/instance_numbers.ts";
+import { isKeyChange, type KeyChange } from "../../store/rows/changes.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
 
 /** A decision, as seen by an observer of all acceptors. */
 export interface Decision {
@@ -18,6 +20,7 @@ export class TrueChain {
   /** The decisions, by instance. */
   readonly decisions: Map<number, Decision> = new Map();
   readonly #states = new Map<number, Snapshot>();
+  readonly #changes = new Map<number, readonly KeyChange[]>();
   #last: number;
 
   /** `state` is the state before instance `first`. */
@@ -37,6 +40,22 @@ export class TrueChain {
       this.#states.set(this.#last, this.state.save());
     }
     return this.#states.get(instanceNumber);
+  }
+
+  /**
+   * Returns what an instance has added to the history of keys; `undefined` if that is unknown.
+   *
+   * @internal
+   */
+  changesOf(instanceNumber: number): readonly KeyChange[] | undefined {
+    const before = this.before(instanceNumber);
+    const decision = this.decisions.get(instanceNumber);
+    if (before === undefined || decision === undefined) return undefined;
+    return getOrInsert(this.#changes, instanceNumber, () => {
+      this.state.restore(before);
+      this.state.apply(decision.entry, instanceNumber);
+      return this.state.store.history.since(instanceNumber).next().value?.[0][1].filter(isKeyChange) ?? [];
+    });
   }
 
   /** Returns the state after all decisions, and the next instance. */

@@ -1,6 +1,6 @@
 import { instanceAfter } from "../../protocol/instance_numbers.ts";
 import type { ChangesRequest, ClientRequest, ClientResponse } from "../../protocol/requests.ts";
-import { isKeyChange, type KeyChange } from "../../store/rows/changes.ts";
+import type { KeyChange } from "../../store/rows/changes.ts";
 import { instanceOf, revisionOf } from "../../store/steps.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
@@ -12,7 +12,6 @@ import type { TrueChain } from "./true_chain.ts";
  */
 export class WatchChecker implements Checker {
   readonly #requests = new Map<string, ChangesRequest>();
-  readonly #changes = new Map<number, readonly KeyChange[]>();
 
   constructor(readonly chain: TrueChain) {}
 
@@ -41,19 +40,13 @@ export class WatchChecker implements Checker {
 
   /** Returns `null` if a decision is unknown. */
   #changesBetween(after: number, through: number): KeyChange[] | null {
-    const { chain, chain: { state } } = this;
+    const { chain } = this;
     const changes: KeyChange[] = [];
     for (let at = Math.max(instanceOf(after + 1), 0); at <= instanceOf(through);) {
-      const before = chain.before(at);
-      const decision = chain.decisions.get(at);
-      if (before === undefined || decision === undefined) return null;
-      if (!this.#changes.has(at)) {
-        state.restore(before);
-        state.apply(decision.entry, at);
-        this.#changes.set(at, state.store.history.since(at).next().value?.[0][1].filter(isKeyChange) ?? []);
-      }
-      changes.push(...this.#changes.get(at)!);
-      at = instanceAfter(decision.entry, at);
+      const own = chain.changesOf(at);
+      if (own === undefined) return null;
+      changes.push(...own);
+      at = instanceAfter(chain.decisions.get(at)!.entry, at);
     }
     return changes.filter((change) => revisionOf(change) > after && revisionOf(change) <= through);
   }

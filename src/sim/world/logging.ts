@@ -31,7 +31,7 @@ export function drawLogging(
   random: Random,
   nodes: readonly string[],
   hasBulkWork = false,
-  foldsCalls = false,
+  groupsCalls = false,
 ): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
   const hasException = random.chance(0.12);
@@ -47,8 +47,9 @@ export function drawLogging(
       history: random.pick([400, 1500, UNLIMITED_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
       ...(hasBulkWork && { pageWrites: random.pick([1, 2, 4, 12]) }),
-      // Only calls that are known to be quick join a batch or an action's report, and a storm has too few to show that.
-      ...(foldsCalls && random.chance(0.75) && { quickCalls: 0 }),
+      // Only calls that are known to be quick join a batch or follow a worker's report,
+      // and a storm has too few to show that.
+      ...(groupsCalls && random.chance(0.75) && { quickCalls: 0 }),
     },
     ...(hasException && { except: random.pick(nodes) }),
   };

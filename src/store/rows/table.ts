@@ -4,17 +4,21 @@ import { SortedMap } from "../../common/sorted_map.ts";
 /** Called with 1 for each item that is added and -1 for each that is removed. Returns its size. */
 export type Account<Item> = (item: Item, sign: 1 | -1) => number;
 
-/** A key's item at the last commit, its item now, and the size of that. */
+/** A key's item before a revision, its item after that, and the size of the latter. */
 export interface Replacement<Item> {
+  readonly key: string;
+  readonly revision: number;
   readonly old: Item | undefined;
-  readonly item: Item | undefined;
-  readonly bytes: number;
+  item: Item | undefined;
+  bytes: number;
 }
 
 /** A map of immutable items that tracks their size, and can undo its changes since the last commit. */
 export class Table<Item> {
   #items: SortedMap<Item>;
-  #replaced = new Map<string, Replacement<Item>>();
+  #replaced: Replacement<Item>[] = [];
+  /** The last of those for each key. */
+  #latest = new Map<string, Replacement<Item>>();
   #list: readonly Item[] | null = null;
   #bytes = 0;
   /** The size of the item from the last `put`. */
@@ -52,8 +56,8 @@ export class Table<Item> {
     return this.#list ??= this.#items.toArray();
   }
 
-  /** The keys that were set since the last commit. */
-  get replaced(): ReadonlyMap<string, Replacement<Item>> {
+  /** What was set since the last commit, in order. A key appears once for each revision that has set it. */
+  get replaced(): readonly Readonly<Replacement<Item>>[] {
     return this.#replaced;
   }
 
@@ -95,12 +99,16 @@ export class Table<Item> {
     this.#list = null;
   }
 
-  /** Sets an item provisionally, or deletes it with `undefined`. */
-  set(key: string, item: Item | undefined): void {
+  /** Sets an item provisionally, or deletes it with `undefined`. Only rows need the `revision`. */
+  set(key: string, item: Item | undefined, revision = 0): void {
     const old = this.put(key, item);
     if (old === item) return;
-    const known = this.#replaced.size === 0 ? undefined : this.#replaced.get(key);
-    this.#replaced.set(key, { old: known === undefined ? old : known.old, item, bytes: this.#addedBytes });
+    const bytes = this.#addedBytes;
+    const known = this.#latest.get(key);
+    if (known?.revision === revision) return void Object.assign(known, { item, bytes });
+    const replacement = { key, revision, old, item, bytes };
+    this.#replaced.push(replacement);
+    this.#latest.set(key, replacement);
   }
 
   /** Sets or deletes an item for good, and returns the previous one. */
@@ -126,11 +134,13 @@ export class Table<Item> {
   }
 
   commit(): void {
-    if (this.#replaced.size > 0) this.#replaced = new Map();
+    if (this.#replaced.length === 0) return;
+    this.#replaced = [];
+    this.#latest = new Map();
   }
 
   rollBack(): void {
-    for (const [key, { old }] of this.#replaced) this.put(key, old);
+    for (const { key, old } of this.#replaced.toReversed()) this.put(key, old);
     this.commit();
   }
 }

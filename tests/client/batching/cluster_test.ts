@@ -46,6 +46,20 @@ siteTest("concurrent calls are batched, and their queries share one quorum poll"
   assertEquals([sizes, polls <= 1], [[64], true]);
 });
 
+siteTest("a watch gets every value that batched commands write to one item", async (_, client, sizes) => {
+  const bank = client.connect(Bank);
+  const start = await client.kv.put("start", "");
+  assert(start.outcome === "chosen");
+  const balances = await times(64, () => bank.do("add", ["a", 1]));
+  assert(Math.max(...sizes) > 20);
+  const seen: number[] = [];
+  for await (const { written } of client.kv.watch("_machine/accounts/a", { from: start.revision })) {
+    assertEquals(written.length, 1);
+    if (seen.push(Number(written[0]!.text)) === 64 || seen.at(-1) === 64) break;
+  }
+  assertEquals(seen, balances.toSorted((a, b) => a - b));
+});
+
 siteTest("a partitioned node answers a query only if it has reached the atLeast token", async (site, client) => {
   const bank = client.connect(Bank);
   const old = await tokenOf(client);

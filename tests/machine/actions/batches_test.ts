@@ -1,4 +1,4 @@
-// Shared claims and folded results. Each must behave like the rows and timers that it replaces.
+// Shared claims, and results that run inline: in the entry of their report. Each must behave like what it replaces.
 import { restoredWork } from "../../../src/backup/restored_work.ts";
 import { action, collection, machine, Refusal } from "../../../src/machine/machine.ts";
 import { Random } from "../../../src/machine/define/random.ts";
@@ -10,7 +10,10 @@ import type { Rows } from "../../../src/machine/run/workspace.ts";
 import { MAX_SHARED } from "../../../src/machine/actions/shared_claims.ts";
 import type { Claim } from "../../../src/machine/actions/worker_protocol.ts";
 import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
-import type { Output } from "../../../src/store/operations.ts";
+import type { Commit } from "../../../src/store/operations.ts";
+import { TIMER_PREFIX } from "../../../src/machine/machine_keys.ts";
+import { isKeyChange, type KeyChange } from "../../../src/store/rows/changes.ts";
+import { revisionOf } from "../../../src/store/steps.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { commitsIn } from "../commits.ts";
 import { DeployCluster } from "../deploys/deploy_cluster.ts";
@@ -18,7 +21,7 @@ import { LoopingCluster, MODES, spend } from "../machine_cluster.ts";
 import { ClusterPost } from "./cluster_post.ts";
 import { FINAL, POST, Post, type PostCalls, postWith, recording, standalone } from "./post.ts";
 
-/** Lets results be folded from the first on. */
+/** Lets results run inline from the first on. */
 const QUICK = { sizes: { ...DEFAULT_SIZES, quickCalls: 0 } };
 
 const Jobs = machine({
@@ -43,25 +46,29 @@ const Jobs = machine({
 
 const jobs = (): ClusterPost => new ClusterPost(new DeployCluster(Jobs));
 
-function outputsOf({ cluster }: ClusterPost, work: () => void): Output[] {
+/** Returns the commits of each entry that has any. */
+function commitsOf({ cluster }: ClusterPost, work: () => void): Commit[][] {
   const first = Math.max(...cluster.chain.keys()) + 1;
   work();
   cluster.run(500);
-  return [...cluster.chain].flatMap(([at, entry]) => at >= first ? commitsIn(entry) : []);
+  return [...cluster.chain].map(([at, entry]) => at >= first ? commitsIn(entry) : []).filter(({ length }) =>
+    length > 0
+  );
 }
 
-const foldedIn = (outputs: readonly Output[]): number => outputs.flatMap(({ folded = [] }) => folded).length;
+/** Counts the timers in the first entry, which has the report. */
+const inlineIn = ([first]: readonly Commit[][]): number => first!.filter(({ call }) => call.kind === "timer").length;
 
 function report(post: PostCalls, claims: readonly Claim[], commands: readonly unknown[]): unknown {
   const results = claims.map(({ claim }, at) => ({ claim, command: commands[at] ?? ["record", "sent"] }));
   return post.do(".actions.finish", { name: "mail", results });
 }
 
-/** Runs one action for each command, and reports them together. Returns the outputs from the report on. */
-function run(post: ClusterPost, commands: readonly unknown[]): Output[] {
+/** Runs one action for each command, and reports them together. Returns the commits from the report on. */
+function run(post: ClusterPost, commands: readonly unknown[]): Commit[][] {
   post.order({ count: commands.length });
   const claims = post.claim({ limit: commands.length });
-  return outputsOf(post, () => assertEquals(report(post, claims, commands), { lost: [] }));
+  return commitsOf(post, () => assertEquals(report(post, claims, commands), { lost: [] }));
 }
 
 const records = (...texts: string[]): unknown[] => texts.map((text) => ["record", text]);
@@ -69,14 +76,17 @@ const records = (...texts: string[]): unknown[] => texts.map((text) => ["record"
 const keysOf = ({ cluster }: ClusterPost, prefix: string): string[] =>
   [...cluster.node("A").state.store.rows.withPrefix(`_machine/${prefix}`)].map(([key]) => key);
 
+const changesIn = ({ cluster }: ClusterPost): KeyChange[] =>
+  [...cluster.node("B").state.store.history.since(0)].flatMap(([[, changes]]) => changes.filter(isKeyChange));
+
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`claiming and finishing a batch takes three writes per action, plus two, ${mode}`, () => {
+  Deno.test(`claiming and finishing a batch takes seven writes per action, plus two, ${mode}`, () => {
     const post = new ClusterPost(new DeployCluster(machine({ ...POST, timeLimitMs: 5000 }), { nodeClass }));
-    // Under a time limit this long, a node folds only the commands that it has seen to be quick.
-    assertEquals(foldedIn(run(post, records(..."0123456789"))), 0);
+    // Under a time limit this long, a node runs inline only the commands that it has seen to be quick.
+    assertEquals(inlineIn(run(post, records(..."0123456789"))), 0);
     post.order({ count: 50 });
-    const outputs = outputsOf(post, () => report(post, post.claim({ limit: 50 }), []));
-    assertEquals(outputs.flatMap(({ writes }) => writes).length, 3 * 50 + 2);
+    const entries = commitsOf(post, () => report(post, post.claim({ limit: 50 }), []));
+    assertEquals(entries.flat().flatMap(({ writes }) => writes).length, 7 * 50 + 2);
     assertEquals(post.cluster.everywhere("log").length, 60);
     assertEquals([".claims", ".actions", ".results", ".timers"].flatMap((prefix) => keysOf(post, prefix)), []);
   });
@@ -84,10 +94,22 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
 Deno.test("result commands that write the same item get separate revisions, so a watch sees every value", () => {
   const post = new ClusterPost(new DeployCluster(Jobs, QUICK));
-  const outputs = run(post, ["pending", "paid", "shipped"].map((text) => ["overwrite", text]));
-  const written = outputs.flatMap(({ writes }) => writes.filter(([key]) => key.startsWith("_machine/log/")));
-  assertEquals(written.map(([, value]) => JSON.parse(value!)), ["pending", "paid", "shipped"]);
-  assertEquals(foldedIn(outputs), 1);
+  assertEquals(inlineIn(run(post, ["pending", "paid", "shipped"].map((text) => ["overwrite", text]))), 3);
+  const changes = changesIn(post).filter(([key]) => key.startsWith("_machine/log/"));
+  assertEquals(changes.map(([, value]) => JSON.parse(value!)), ["pending", "paid", "shipped"]);
+  assertEquals(new Set(changes.map(revisionOf)).size, 3);
+});
+
+Deno.test("at every revision, an action either has its record, or a waiting result, or its effect", () => {
+  const post = new ClusterPost(new DeployCluster(Jobs, QUICK));
+  assertEquals(inlineIn(run(post, records("a", "b", "c"))), 3);
+  const rows = new Map<string, string | null>();
+  const counts = [...Map.groupBy(changesIn(post), revisionOf).values()].map((changes) => {
+    for (const [key, value] of changes) rows.set(key, value);
+    const countOf = (prefix: string) => [...rows].filter(([key, value]) => value && key.startsWith(prefix)).length;
+    return [ACTION_PREFIX, TIMER_PREFIX, "_machine/log/"].map(countOf).join("");
+  });
+  assertEquals([...new Set(counts)].filter((count) => count !== "000"), ["300", "030", "021", "012", "003"]);
 });
 
 Deno.test("log entries contain neither the arguments of a batch of claimed actions nor the worker's report", () => {
@@ -105,7 +127,7 @@ Deno.test("log entries contain neither the arguments of a batch of claimed actio
 Deno.test("a delayed response to a batch claim omits actions that were migrated, cancelled or claimed again", () => {
   const post = jobs();
   const ids = post.order({ count: 4 });
-  const [{ result } = {}] = outputsOf(post, () => post.claim({ limit: 4 }));
+  const { result } = commitsOf(post, () => post.claim({ limit: 4 }))[0]![0]!;
   const { rows } = post.cluster.node("A").state.store;
   const idsIn = (rows: Rows): string[] => JSON.parse(withActions(rows, result!)).actions.map(({ id }: Claim) => id);
   assertEquals(idsIn(rows), ids);
@@ -127,8 +149,15 @@ Deno.test("result commands run in one report each get their own id, random numbe
   post.order({ count: 3 });
   const results = post.claim({ limit: 3 }).map(({ claim }) => ({ claim, command: ["draw"] }));
   const calls = [["order", {}], [".actions.finish", { name: "mail", results }], ["draw"]];
-  const outputs = outputsOf(post, () => calls.forEach((call) => post.cluster.submit({ value: JSON.stringify(call) })));
-  assertEquals(outputs.map(({ folded }) => folded?.length), [undefined, 3, undefined]);
+  const entries = commitsOf(post, () => calls.forEach((call) => post.cluster.submit({ value: JSON.stringify(call) })));
+  assertEquals(entries.flat().map(({ call }) => call.kind), [
+    "command",
+    "command",
+    "timer",
+    "timer",
+    "timer",
+    "command",
+  ]);
   const drawn: string[][] = post.cluster.everywhere("log");
   assertEquals(new Set(drawn.flat()).size, 12);
   assertEquals(new Set(drawn.map(([id]) => id!.split(".")[0])).size, 1);
@@ -137,7 +166,7 @@ Deno.test("result commands run in one report each get their own id, random numbe
 
 Deno.test("every node counts result commands that run inside a worker's report under their own name", () => {
   const post = jobs();
-  assertEquals(foldedIn(run(post, records("a", "b"))), 2);
+  assertEquals(inlineIn(run(post, records("a", "b"))), 2);
   for (const node of post.cluster.nodes) {
     const { counts } = node.execution.runtime!.scheduler;
     assertEquals(counts.report("commands", (_, name) => name === "record")[0]!.ok, 2);
@@ -146,7 +175,7 @@ Deno.test("every node counts result commands that run inside a worker's report u
 
 Deno.test("a result command that throws does not affect the others in its batch", () => {
   const post = jobs();
-  assertEquals(foldedIn(run(post, records("a", "bad", "b"))), 1);
+  assertEquals(inlineIn(run(post, records("a", "bad", "b"))), 3);
   assertEquals(post.log(), ["a", "b"]);
   assertEquals(post.listed().map(({ state, call }) => [state, call[1]]), [["failed", "bad"]]);
 });
@@ -154,19 +183,18 @@ Deno.test("a result command that throws does not affect the others in its batch"
 Deno.test("a result command can cancel a later action in the same worker's report", () => {
   const post = jobs();
   const ids = post.order({ count: 3 });
-  const outputs = outputsOf(post, () => report(post, post.claim({ limit: 3 }), [["cancel", ids[1]], ["record", "no"]]));
-  assertEquals(foldedIn(outputs), 1);
+  const claims = post.claim({ limit: 3 });
+  const entries = commitsOf(post, () => report(post, claims, [["cancel", ids[1]], ["record", "no"]]));
+  assertEquals(inlineIn(entries), 1);
   assertEquals(post.log(), ["sent"]);
   assertEquals(keysOf(post, ".results"), []);
 });
 
 Deno.test("a worker's report defers result commands that exceed its time slice or are known to be slow", () => {
   const post = jobs();
-  const [first] = run(post, records("a", "takes30", "b"));
-  assertEquals(first!.folded, ["record"]);
-  assert(first!.writes.some(([, value]) => value?.startsWith('["record","b"')));
+  assertEquals(inlineIn(run(post, records("a", "takes30", "b"))), 2);
   run(post, records("takes60"));
-  assertEquals(foldedIn(run(post, records("c"))), 0);
+  assertEquals(inlineIn(run(post, records("c"))), 0);
   assertEquals(post.log(), ["a", "takes30", "b", "takes60", "c"]);
 });
 
@@ -192,8 +220,8 @@ Deno.test("an endless result command fails alone, and only that command is suspe
 Deno.test("a worker's report runs only as many large result commands inline as fit in an entry", () => {
   const post = jobs();
   const texts = Array.from({ length: 20 }, (_, at) => String(at).padEnd(9000, "x"));
-  const folded = foldedIn(run(post, texts.map((_, at) => ["pad", String(at)])));
-  assert(folded > 0 && folded <= DEFAULT_SIZES.entry / 9000, `${folded} were folded`);
+  const inline = inlineIn(run(post, texts.map((_, at) => ["pad", String(at)])));
+  assert(inline > 0 && inline <= Math.ceil(DEFAULT_SIZES.entry / 9000), `${inline} ran inline`);
   assertEquals(post.log(), texts);
 });
 
@@ -226,7 +254,7 @@ Deno.test("actions claimed in a batch can be renewed, released, failed and finis
   assert(post.renew(renewed!));
   assert(post.finish(released!, { release: true }));
   assert(post.finish(failed!, { error: "", retry: false }));
-  assertEquals(foldedIn(outputsOf(post, () => assert(post.finish(finished!, recording("sent"))))), 0);
+  assertEquals(inlineIn(commitsOf(post, () => assert(post.finish(finished!, recording("sent"))))), 0);
   post.wait(10_000);
   assertEquals(post.claim({ limit: 5 }).map(({ attempt }) => attempt), [2, 2, 1]);
   assertEquals([post.log(), keysOf(post, ".claims")], [["sent"], []]);
@@ -250,7 +278,7 @@ Deno.test("an action whose claim is stored separately can be finished, and its r
       '{"call":["mail","hi",{"version":1}],"state":"running","at":1800000015004,"left":19,"attempts":20,"retryMs":1000,"token":"add2ba96"}',
   });
   const mail = { claim: `${id}.add2ba96.1`, id, attempt: 1, attempts: 20 };
-  assertEquals(foldedIn(outputsOf(post, () => assert(post.finish(mail, recording("new"))))), 1);
+  assertEquals(inlineIn(commitsOf(post, () => assert(post.finish(mail, recording("new"))))), 1);
   assertEquals([post.log(), post.listed()], [["new"], []]);
 });
 

@@ -1,4 +1,7 @@
-import { MasterNode } from "../../../src/mod.ts";
+import { type Entry, MasterNode } from "../../../src/mod.ts";
+import { CommandRunner } from "../../../src/machine/run/commands/command_runner.ts";
+import { OWN_REVISION_RULE } from "../../../src/sim/checkers/batches.ts";
+import { withParts } from "../../../src/sim/world/with_parts.ts";
 import { NOTING } from "../../../src/sim/bugs/batches.ts";
 import type { Checker } from "../../../src/sim/checkers/checker.ts";
 import type { TrueChain } from "../../../src/sim/checkers/true_chain.ts";
@@ -36,3 +39,23 @@ for (const [mode, change] of Object.entries({ "without a master": {}, "with a ma
     assertEquals([...seen].sort(), SITUATIONS);
   });
 }
+
+/** Gives all writes of a batch the batch's own revision. */
+class SharesRevision extends CommandRunner {
+  override complete(...given: Parameters<CommandRunner["complete"]>): Entry {
+    const entry = super.complete(...given);
+    const operations = entry.operations!.map((operation) =>
+      "partEnds" in operation ? { ...operation, partEnds: operation.partEnds!.map(() => 0) } : operation
+    );
+    return { ...entry, operations };
+  }
+}
+
+longTest("storms detect commands of a batch that share a revision", () => {
+  const nodeClass = withParts(MasterNode, { CommandRunner: SharesRevision });
+  let rule: string | undefined;
+  for (let seed = 0; rule === undefined && seed < 20; seed++) {
+    rule = runStorm({ seed, forks: [] }, { ...NOTING, nodeClass, stormMs: 12_000 }).violation?.rule;
+  }
+  assertEquals(rule, OWN_REVISION_RULE);
+});

@@ -18,10 +18,16 @@ import type { CommandRun } from "../../../protocol/messages.ts";
 import type { Entry } from "../../../store/entry.ts";
 import { isConditional } from "../../../store/conditions.ts";
 import { excerptOf, MAX_CHANGE_BYTES, SMALL_BYTES, USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
-import { type Commit, isInvocation, type Operation, type OperationResult } from "../../../store/operations.ts";
+import {
+  type Commit,
+  type Invocation,
+  isInvocation,
+  type Operation,
+  type OperationResult,
+} from "../../../store/operations.ts";
 import type { Refusal } from "../../../store/refusals.ts";
 import { outputBytes, updateBytes } from "../../../store/sizes.ts";
-import { looksBuiltIn } from "../built_ins.ts";
+import { looksBuiltIn, rowNamedBy } from "../built_ins.ts";
 import { callOf } from "../call.ts";
 import type { MachineNode } from "../runtime_node.ts";
 import type { Scheduler } from "../scheduler.ts";
@@ -158,7 +164,7 @@ export class CommandRunner implements RunParts {
     const { data, quota } = this.node.state;
     const commits = new Commits(data, quota, now, spaceLimit);
     const operations: Operation[] = [];
-    for (const item of done) {
+    for (const [index, item] of done.entries()) {
       if (item.kind !== "ran") {
         operations.push(item);
         continue;
@@ -170,7 +176,7 @@ export class CommandRunner implements RunParts {
       const refusal = bytes > 0 && output.writes.some(([, value]) => value !== null) ? refusalToSave(bytes) : null;
       const commit = commits.add(call, refusal === null ? output : failed(refusal));
       const isTooLarge = bytes > 0 && refusal === null && bytes + updateBytes(call) > MAX_CHANGE_BYTES;
-      operations.push(isTooLarge || output.folded !== undefined ? cut(commit) : commit);
+      operations.push(isTooLarge || precedesItsTimers(call, done[index + 1]) ? cut(commit) : commit);
       if (commit.failure !== output.failure) break;
     }
     return operations;
@@ -226,6 +232,11 @@ function lastItemOf({ operations }: CommandRun): Exclude<Item, Commit> {
 function idOf(operation: Operation): string {
   const call = operation.kind === "commit" ? operation.call : undefined;
   return call?.kind === "timer" ? call.key : operation.session?.[1] ?? "";
+}
+
+/** The entry then has the results of a worker's report in its writes and in its timers, and needs no third copy. */
+function precedesItsTimers(call: Invocation, next: Done | undefined): boolean {
+  return next?.kind === "ran" && next.call.kind === "timer" && rowNamedBy(callOf(call))?.addsDueTimers === true;
 }
 
 /** Replicas apply only the writes of a commit, so an entry can do without the argument. */

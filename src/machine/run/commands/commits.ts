@@ -75,11 +75,8 @@ export class Commits {
     const commit: Draft<Commit> = { kind: "commit", call, ...output };
     if (call.kind === "command" || call.kind === "batch") {
       commit.session = call.session;
-      // What timers write is charged to no token.
-      if (call.token !== undefined && output.folded === undefined) commit.token = call.token;
+      if (call.token !== undefined) commit.token = call.token;
     }
-    const skips = call.kind === "batch" ? call.commands.length : output.folded?.length ?? 0;
-    if (skips > 0) commit.skips = skips;
     const endsTimer = call.kind === "timer" && output.failure !== undefined && isFinal(output.failure);
     if (endsTimer) commit.writes = this.#recordFailure(call.key, output.failure!);
     if (!this.#hasHeader) this.#addHeader(commit);
@@ -99,10 +96,12 @@ export class Commits {
   }
 
   #addHeader(commit: Draft<Commit>): void {
-    const { writes } = commit;
+    const { writes, partEnds } = commit;
     this.#hasHeader = writes.some(([, value]) => value !== null);
     if (!this.#hasHeader || writes.some(([key]) => key === MACHINE_PREFIX)) return;
-    commit.writes = [...writes, [MACHINE_PREFIX, this.data.firstHeader]];
+    // The header belongs to the first command that writes, so that no revision has items without it.
+    commit.writes = [[MACHINE_PREFIX, this.data.firstHeader], ...writes];
+    if (partEnds !== undefined) commit.partEnds = partEnds.map((end) => end === 0 ? 0 : end + 1);
   }
 
   #policyOf({ call, writes, failure }: Commit): Policy | undefined {
@@ -147,7 +146,8 @@ export class Commits {
     const rows = this.#rows;
     let bytes = 0;
     let keys = 0;
-    for (const [key, value] of writes) {
+    // Of a batch's writes to one key, only the last stays.
+    for (const [key, value] of new Map(writes)) {
       const old = rows.get(key)?.[1];
       bytes += (value === null ? 0 : storedBytes(key, value)) - (old === undefined ? 0 : storedBytes(key, old));
       keys += Number(value !== null) - Number(old !== undefined);

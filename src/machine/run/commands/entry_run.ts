@@ -1,5 +1,4 @@
 import { setBounded } from "../../../common/bounded_map.ts";
-import { MAX_GROWN_ENTRY_BYTES } from "../../../store/limits.ts";
 import {
   type BatchCall,
   type DueTimer,
@@ -11,11 +10,12 @@ import {
 } from "../../../store/operations.ts";
 import { type Refusal, REFUSALS } from "../../../store/refusals.ts";
 import { outputBytes, updateBytes } from "../../../store/sizes.ts";
+import { timelessKey } from "../../timers/timer_rows.ts";
 import { Call, callOf, commandsOf } from "../call.ts";
 import type { MachineNode } from "../runtime_node.ts";
 import { type Scheduler, SLICE_MS } from "../scheduler.ts";
 import { SLOW_MS, type TimeLimit } from "../time_limit.ts";
-import { BatchOutput, fold, growthBy, type RanTimer, timelessKey } from "./combined_outputs.ts";
+import { BatchOutput } from "./batch_output.ts";
 import { commitBytes, failed } from "./outputs.ts";
 import type { Reservation } from "./reservation.ts";
 import type { Speculation } from "./speculation.ts";
@@ -72,11 +72,9 @@ export class EntryRun {
   reserves = false;
   tookMs = 0;
   #done: Done[] = [];
-  /** The timers that have run after the last call of `#done`, and are yet to be folded into its output. */
-  #toFold: RanTimer[] = [];
   /** The batch whose commands are running. It stays set if the time limit interrupts one of them. */
   #batch: BatchOutput | undefined;
-  /** The position of the next item, which counts folded timers and the commands of batches too. */
+  /** The position of the next item, which counts the commands of batches too. */
   #position = 0;
   #started: (readonly [SingleCall, startMs: number])[] = [];
   /** The call that is running. It stays set if the time limit interrupts that call. */
@@ -93,7 +91,7 @@ export class EntryRun {
     this.#announce(items);
     this.tookMs = this.parts.timeLimit.run(this.#limitMs, (elapsedMs) => {
       // `TimeLimit.run` calls this function again if the host was paused, so discard the first attempt.
-      [this.#done, this.#toFold, this.#started] = [[], [], []];
+      [this.#done, this.#started] = [[], []];
       this.#running = this.#batch = undefined;
       this.#bytes = this.#usedMs = this.#position = 0;
       this.#speculation = source.speculate(items, lacksSpace, this.#limitMs);
@@ -156,7 +154,7 @@ export class EntryRun {
     // A timer may be refused because it has crashed the process. The next timer could crash it too, before this refusal
     // is chosen, so the entry ends here.
     if (refusal !== null && call.kind !== "command") return "end";
-    return this.#advance(call, output, bytes) === "end" ? "end" : this.#runAddedTimers(call, output, bytes);
+    return this.#advance(call, output, bytes) === "end" ? "end" : this.#takeAddedTimers(call, output);
   }
 
   #takeBatch(call: BatchCall): Next {
@@ -165,7 +163,6 @@ export class EntryRun {
     const postponed = commands.length === 0 ? null : this.#postpone(commands[0]!);
     if (postponed !== null) return postponed;
     const batch = this.#batch = new BatchOutput(call);
-    const end = this.#position + commands.length + 1;
     let next: Next = "continue";
     // The client sends the rest of a cut batch again, and its later batches must not overtake that.
     for (const command of this.parts.cutSeries.has(call.series) ? [] : commands) {
@@ -184,7 +181,7 @@ export class EntryRun {
       return "end";
     }
     this.#bytes += commitBytes(call, this.#endBatch()!);
-    this.#position = end;
+    this.#position++;
     return next;
   }
 
@@ -215,48 +212,17 @@ export class EntryRun {
   }
 
   /**
-   * Runs the timers that the last command has made due, each as a call of its own, and folds them into its output. It
-   * stops at one that may be slow, because the command's client waits for them all. The rest run from the store later.
+   * Runs the timers that the last command has made due. It stops at one that may be slow, because the command's client
+   * waits for them all. The rest run from the store later.
    */
-  #runAddedTimers(report: SingleCall, reported: Output, reportedBytes: number): Next {
-    const timers = this.job.source.dueAfter(report, reported);
-    if (timers.length === 0 || !this.#speculation.hasSpace) return "continue";
-    this.#announce(timers);
-    // The commit must fit in a message, and the timers' share of it in the entry.
-    let freeBytes = Math.min(MAX_GROWN_ENTRY_BYTES - reportedBytes, this.job.maxBytes - this.#bytes + reportedBytes);
-    const written = new Set<string>();
+  #takeAddedTimers(call: SingleCall, output: Output): Next {
+    const timers = this.job.source.dueAfter(call, output);
+    if (timers.length > 0) this.#announce(timers);
     for (const timer of timers) {
-      const output = this.parts.reservation.isQuick(timer) && this.#mayRun(timer) ? this.#call(timer) : null;
-      if (output === null) break;
-      const next = this.#advance(timer, output, outputBytes(output));
-      const growth = growthBy([timer, output]);
-      const overwrites = output.writes.some(([key]) => written.has(key));
-      freeBytes -= growth;
-      if (
-        output.failure !== undefined || overwrites || freeBytes < 0 || next === "end" || !this.#speculation.hasSpace
-      ) {
-        // As a commit of its own, the timer can fail or wait for space without the command. It also has its own
-        // revision, so watches and archives get the value that it overwrites.
-        this.#fold();
-        this.#done.push({ kind: "ran", call: timer, output });
-        this.#bytes += commitBytes(timer, output);
-        return next;
-      }
-      for (const [key] of output.writes) written.add(key);
-      this.#toFold.push([timer, output]);
-      this.#bytes += growth;
+      if (this.#bytes >= this.job.maxBytes || !this.parts.reservation.isQuick(timer) || !this.#mayRun(timer)) break;
+      if (this.#takeCall(timer) === "end") return "end";
     }
-    this.#fold();
     return "continue";
-  }
-
-  /** This may be interrupted and repeated. */
-  #fold(): void {
-    const last = this.#done.at(-1);
-    if (this.#toFold.length > 0 && last?.kind === "ran" && last.output.folded === undefined) {
-      this.#done[this.#done.length - 1] = { ...last, output: fold(last.output, this.#toFold) };
-    }
-    this.#toFold = [];
   }
 
   #mayRun(call: SingleCall): boolean {
@@ -310,7 +276,6 @@ export class EntryRun {
   /** Refuses the call that was interrupted, if any, and charges each call its time. */
   #finish(): void {
     const { parts: { reservation, scheduler, timeLimit }, tookMs } = this;
-    this.#fold();
     const wasInBatch = this.#endBatch() !== undefined;
     const call = this.#running;
     if (tookMs >= SLOW_MS) {

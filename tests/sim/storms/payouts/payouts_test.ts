@@ -5,10 +5,8 @@ import { optionsOf } from "../../../../src/cli/sim/machine_definition.ts";
 import { action, machine } from "../../../../src/machine/machine.ts";
 import { finishActions, renewClaims, takeActions } from "../../../../src/machine/actions/worker_calls.ts";
 import type { Keys } from "../../../../src/machine/program.ts";
-import type { Operation, Write } from "../../../../src/store/operations.ts";
+import type { Write } from "../../../../src/store/operations.ts";
 import { FollowingNode } from "../../../../src/mod.ts";
-import { ACTION_PREFIX } from "../../../../src/machine/actions/rows.ts";
-import { resultKey } from "../../../../src/machine/timers/timer_rows.ts";
 import type { Input } from "../../../../src/node/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
@@ -78,8 +76,8 @@ function rewriting(change: (key: string, value: string | null) => Write[]): Node
 
 const dropping = (part: string): NodeClass => rewriting((key, value) => [[key, key.includes(part) ? null : value]]);
 
-/** Only a stored result waits long enough to be cancelled. */
-function withoutFolding(Base: NodeClass): NodeClass {
+/** Only a result that runs in a later entry waits long enough to be cancelled. */
+function postponingResults(Base: NodeClass): NodeClass {
   return class extends (Base as typeof FollowingNode) {
     override step(input: Input): void {
       this.execution.runtime!.background.dueAfter = () => [];
@@ -88,30 +86,9 @@ function withoutFolding(Base: NodeClass): NodeClass {
   };
 }
 
-/** Stores the results of a report although it has run them. */
-class KeepsFoldedResults extends FollowingNode {
-  override step(input: Input): void {
-    const runtime = this.execution.runtime!;
-    if (!Object.hasOwn(runtime, "complete")) {
-      const complete = runtime.complete.bind(runtime);
-      runtime.complete = (...given) => {
-        const entry = complete(...given);
-        return entry.operations ? { ...entry, operations: entry.operations.map(withTimers) } : entry;
-      };
-    }
-    super.step(input);
-  }
-}
-
-function withTimers(commit: Operation): Operation {
-  if (commit.kind !== "commit" || commit.folded === undefined) return commit;
-  const ids = commit.writes.flatMap(([key]) => key.split(ACTION_PREFIX).slice(1));
-  return { ...commit, writes: [...commit.writes, ...ids.map((id): Write => [resultKey(0, id), '["cancel",0]'])] };
-}
-
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "late-finish": [findBug("late-finish")!.subject.nodeClass!, /finishes the action .* a claim that it has lost/],
-  "a result outlives a cancellation": [withoutFolding(dropping(".results/")), /takes effect after its cancellation/],
+  "a result outlives a cancellation": [postponingResults(dropping(".results/")), /takes effect after its cancellation/],
   "an action never ends, because its lapsed claim is overlooked": [
     nodeReplacing(".actions.claim", (keys: Keys, ...rest: [never, never, never]) => {
       const scan = keys.scan.bind(keys);
@@ -149,7 +126,6 @@ const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
     rewriting((key, value) => key.includes(".claims/") ? [] : [[key, value]]),
     /is due, and no worker can get it|a claim that it has lost|does not lapse/,
   ],
-  "a folded result is stored too": [KeepsFoldedResults, /has a second result/],
   "a result is not stored": [dropping("-result-"), /the result of the action .* has vanished/],
   "a failure deletes the action": [dropping("actions/"), /, the action .* has vanished/],
   "a failure is not queued again": [dropping("/pending/"), /is in no queue/],
