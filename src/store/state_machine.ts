@@ -18,7 +18,7 @@ export interface Applied {
   readonly result?: string;
 }
 
-/** A command's position in the chain and its timestamp. Identical on every node. */
+/** A command's position in the chain and its timestamp. */
 export interface CommandPlace {
   /** The instance that chose the command. */
   readonly instanceNumber: number;
@@ -26,6 +26,12 @@ export interface CommandPlace {
   readonly position: number;
   /** The cluster time in Unix milliseconds. It never decreases, and is 0 until a quorum of clocks is known. */
   readonly now: number;
+  /**
+   * The random source of the node that runs the command. Without a node, the numbers follow from the position.
+   *
+   * @internal
+   */
+  readonly random?: () => number;
   /**
    * Shows `sim` a result before it becomes JSON.
    *

@@ -56,7 +56,7 @@ function checkArgument(part: unknown, depth: number): void {
   for (const inner of Object.values(part)) checkArgument(inner, depth + 1);
 }
 
-type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment) => unknown>>;
+type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Pick<Moment, "now">) => unknown>>;
 
 /** Calls the commands and queries of a definition. Results are JSON. */
 export class Handlers {
@@ -123,18 +123,16 @@ export function synchronous(name: string, result: unknown, kind = "command"): un
 }
 
 /** Reads the time only on demand, because a live query that has read it must run periodically. */
-function momentOfQuery(place: CommandPlace): Moment {
-  const { instanceNumber, position } = place;
+function momentOfQuery(place: CommandPlace): Pick<Moment, "now"> {
   const get = Object.getOwnPropertyDescriptor(place, "now")?.get;
-  if (get === undefined) return momentAt(place);
-  return Object.defineProperty(momentAt({ instanceNumber, position, now: 0 }), "now", { get });
+  return get === undefined ? { now: place.now } : Object.defineProperty({ now: 0 }, "now", { get });
 }
 
-export function momentAt({ instanceNumber, position, now }: CommandPlace): Moment {
-  let random: Random | null = null;
+export function momentAt({ instanceNumber, position, now, random }: CommandPlace): Moment {
+  let seeded: Random | null = null;
   return {
     id: `${instanceNumber}.${position}`,
     now,
-    random: () => (random ??= new Random(instanceNumber, position + 1)).unit(),
+    random: random ?? (() => (seeded ??= new Random(instanceNumber, position + 1)).unit()),
   };
 }

@@ -24,7 +24,7 @@ export interface Moment {
   readonly id: string;
   /** The cluster time in Unix milliseconds: the median of the members' clocks. It never decreases. */
   readonly now: number;
-  /** Returns a pseudorandom number in [0, 1). It is seeded from `id`, so do not use it for secrets. */
+  /** Returns a number in [0, 1), from the secure source of the host. In unit tests and `sim`, it is reproducible. */
   random(): number;
 }
 

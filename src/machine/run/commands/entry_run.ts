@@ -255,12 +255,13 @@ export class EntryRun {
     this.#running = call;
     this.#started.push([call, this.#usedMs]);
     options.callGuard?.starts("command", call.text);
-    const place = { instanceNumber, position: this.#position, now: this.job.now };
+    const place = { instanceNumber, position: this.#position, now: this.job.now, random: this.#random };
     const output = this.#speculation.run(call, place, this.#callMs);
     this.#running = undefined;
     return output;
   }
 
+  readonly #random = (): number => this.parts.node.env.random();
   readonly #callMs = (): number => this.#elapsedMs() - this.#usedMs;
 
   /**
