@@ -44,6 +44,13 @@ function compare(a: Key, b: Key): number {
   return typeof b === "number" ? a as number - b : compareKeys(a as string, b);
 }
 
+/** Makes a bound start with the prefix. */
+function within(prefix: Key | undefined, bound: Key | undefined): Key | undefined {
+  if (prefix === undefined || bound === undefined) return bound;
+  if (typeof prefix === "object") return [...prefix, ...(bound as typeof prefix).slice(prefix.length)];
+  return typeof prefix === "string" ? prefix + bound : prefix;
+}
+
 for (const [kind, keyOf] of Object.entries(KINDS)) {
   sampledTest(`a collection with ${kind} keys agrees with a sorted list, also after commands that throw`, (scale) => {
     const random = new Random(78);
@@ -69,9 +76,7 @@ for (const [kind, keyOf] of Object.entries(KINDS)) {
             model.sort(([a], [b]) => compare(a, b));
           }
           const prefix = bound();
-          const from = bound();
-          const after = bound();
-          const before = bound();
+          const [from, after, before] = [bound(), bound(), bound()].map((key) => within(prefix, key));
           const limit = random.below(6);
           const expected = model.filter(([key]) =>
             (prefix === undefined || (typeof key === "string" ? key.startsWith(`${prefix}`) : !compare(key, prefix))) &&

@@ -1,4 +1,4 @@
-import { collection, type Key, machine, type Range } from "../../src/machine/machine.ts";
+import { collection, collectionsOf, type Key, machine, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/define/random.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 
@@ -52,6 +52,34 @@ Deno.test("a cursor only narrows a scan's range, and `after` also skips keys tha
   assertEquals(paths({ cursor: ["a"], from: ["c"] }), ["c"]);
   assertEquals(paths({ cursor: ["c"], before: ["b"], reverse: true }), ["a"]);
   assertEquals(paths({ cursor: null as never, limit: 1, reverse: true }), ["c"]);
+});
+
+Deno.test("scan and count refuse a bound outside the prefix, without quoting either", () => {
+  const Mail = machine({
+    name: "mail",
+    collections: { mails: collection<Key, string>().index("byUser", (user) => [user, 1]) },
+    commands: { add: ({ mails }, key: Key) => mails.set(key, "ann") },
+  });
+  const instance = new Mail();
+  for (const key of [["ann", 1], ["ann", 2], "ann/a", "ann/b"]) instance.do("add", key);
+  const { mails } = collectionsOf(instance);
+  const cases = [[mails, ["ann"], [2]], [mails, ["ann"], ["bob"]], [mails, "ann/", "b"], [mails.byUser, ["ann"], [2]]];
+  for (const [source, prefix, bound] of cases as [typeof mails, Key, Key][]) {
+    for (const option of ["from", "after", "before", "cursor"]) {
+      for (const read of [source.scan, source.count]) {
+        const { message } = assertThrows(
+          () => read({ prefix, [option]: bound }),
+          Error,
+          `${option}: ${Array.isArray(prefix) ? "[user, 2]" : '"user/b"'}`,
+        );
+        assertEquals(/ann|bob/.test(message), false, message);
+      }
+    }
+  }
+  assertEquals(mails.count({ prefix: ["ann"], from: ["ann", 2] }), 1);
+  assertEquals(mails.count({ prefix: "ann/", before: "ann/b" }), 1);
+  assertEquals(mails.count({ prefix: "ann/", after: "" }), 2);
+  assertEquals(mails.byUser.count({ prefix: ["ann"], from: [] }), 4);
 });
 
 Deno.test("an index refuses a cursor that lacks the index key", () => {

@@ -44,8 +44,10 @@ function storm(seed: number): void {
   const cluster = new MachineCluster(Hall, { seed, nodeClass: Object.values(MODES)[seed % 2]! });
   const id = (): Id => [random.pick(["a", "ab", "\u{1F3AB}"]), random.below(4)];
   const range = () => {
-    const all = { prefix: [id()[0]], from: id(), after: id(), before: id(), limit: random.below(3), reverse: true };
-    return Object.fromEntries(Object.entries(all).filter(() => random.chance(0.35)));
+    const prefix = random.chance(0.35) ? [id()[0]] : undefined;
+    const bound = (): Id => [prefix?.[0] ?? id()[0], id()[1]];
+    const all = { from: bound(), after: bound(), before: bound(), limit: random.below(3), reverse: true };
+    return { ...(prefix && { prefix }), ...Object.fromEntries(Object.entries(all).filter(() => random.chance(0.35))) };
   };
   const votes = watch(cluster, "votes");
   const calls = [["get", id()], ["follow", id()], ["priced", 1], ...Array.from({ length: 8 }, () => ["scan", range()])];

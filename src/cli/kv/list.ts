@@ -46,6 +46,9 @@ export const list: Command = command({
   // The unnamed value, whose key is empty, is not a key of the `kv` commands.
   const { PREFIX: prefix = "", json } = given;
   const after = afterOf(given.after, given["after-json"]);
+  if (after !== "" && !after.startsWith(prefix)) {
+    throw new UsageError(`--after must start with the prefix: give a whole key, as in ${afterOption(prefix + after)}`);
+  }
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
   const options = { ...callOf(given), local: given.local, keysOnly: given.keys, limit, after, timesEachRequest: true };
   const { isInteractive } = terminal;

@@ -74,10 +74,14 @@ async function read(
   cursor: string | undefined,
   limit: number,
 ): Promise<KvEntry[]> {
-  const from = cursor === undefined ? {} : { after: start + idIn(cursor) };
+  const after = cursor === undefined ? null : idIn(cursor);
+  const prefixes = prefixesFor(search);
+  const first = after === null ? 0 : prefixes.findIndex((prefix) => after.startsWith(prefix));
+  if (first === -1) throw new UsageError("--after does not begin with KEY: copy it from a list with the same KEY");
   const entries: KvEntry[] = [];
-  for (const prefix of prefixesFor(search)) {
+  for (const prefix of prefixes.slice(first)) {
     if (entries.length >= limit) break;
+    const from = after?.startsWith(prefix) ? { after: start + after } : {};
     const options = { ...call, ...from, limit: limit - entries.length, timesEachRequest: true };
     for (const entry of orThrow(await client.kv.list(start + prefix, options)).entries) entries.push(entry);
   }

@@ -251,6 +251,9 @@ function selectionOf(method: string, key: string, options: Kv.KvListOptions): Se
   if (after !== undefined && typeof after !== "string") {
     throw new TypeError("after must be a key: the last one that was listed");
   }
+  if (after && !after.startsWith(key)) {
+    throw new TypeError(`after must start with the prefix: give a whole key, as in ${method}("a/", { after: "a/b" })`);
+  }
   const page = {
     ...(limit && { limit: Math.min(limit, MAX_LIMIT) }),
     ...(after !== undefined && { after }),

@@ -99,7 +99,7 @@ export interface KvReadOptions extends CallOptions {
 export interface KvListOptions extends KvReadOptions {
   /** Return at most this many keys in total. */
   readonly limit?: number;
-  /** Return only the keys after this one, which need not exist. */
+  /** Return only the keys after this one, which need not exist, but must start with the prefix. */
   readonly after?: string;
   /**
    * Return only the first key of each folder, which ends at the first separator after the prefix. The folder of `after`

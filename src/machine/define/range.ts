@@ -38,6 +38,14 @@ export function boundsOf(
   }
   const bound = (key: unknown): string => base + encodeKey(key ?? "", true, encodePart);
   const common = bound(prefix);
+  // A bound outside the prefix would select all items or none. An empty one is the usual start of the first page.
+  if (common !== base) {
+    for (const [name, key] of [["from", from], ["after", after], ["before", before], ["cursor", cursor]] as const) {
+      if (key === undefined || key === null) continue;
+      const encoded = bound(key);
+      if (encoded !== base && !encoded.startsWith(common)) throw outsidePrefix(name, prefix);
+    }
+  }
   const starts = [common, bound(from)];
   const ends = [endOfPrefix(common)];
   if (after !== null) starts.push(base + encodeSuccessor(after, encodePart));
@@ -49,4 +57,9 @@ export function boundsOf(
   const start = starts.reduce((latest, key) => isBefore(latest, key) ? key : latest);
   const end = ends.reduce((earliest, key) => isBefore(key, earliest) ? key : earliest);
   return { start, end, limit, reverse: reverse ?? false };
+}
+
+function outsidePrefix(option: string, prefix: unknown): Error {
+  const example = Array.isArray(prefix) ? `[user], ${option}: [user, 2]` : `"user/", ${option}: "user/b"`;
+  return machineFailure(`the option ${option} must start with the prefix: repeat that, as in { prefix: ${example} }`);
 }

@@ -190,7 +190,11 @@ export const jobsRoute: Route = async (access, _, { searchParams: query }) => {
 function pageOf(query: URLSearchParams): Pick<KvListOptions, "limit" | "after"> {
   const limit = query.has("limit") ? parseNumber("?limit", query.get("limit")!) : undefined;
   if (limit === 0) throw new RequestError("?limit must be at least 1");
-  return { ...(limit && { limit }), ...(query.has("cursor") && { after: keyOfCursor(query.get("cursor")!) }) };
+  const after = keyOfCursor(query.get("cursor") ?? "");
+  if (after !== "" && !after.startsWith(query.get("prefix") ?? "")) {
+    throw new RequestError("?cursor must start with the prefix: give a whole key, as in ?prefix=a/&cursor=a/b");
+  }
+  return { ...(limit && { limit }), ...(query.has("cursor") && { after }) };
 }
 
 /** A URL cannot contain a lone surrogate, so a cursor may be a JSON string instead of the key itself. */

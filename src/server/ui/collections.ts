@@ -88,9 +88,11 @@ async function readPage(
   local: "" | null,
 ): Promise<{ entries: Entry[]; more: boolean }> {
   const entries: Entry[] = [];
-  for (const start of prefixesFor(search ?? "")) {
+  const prefixes = prefixesFor(search ?? "").map((start) => `${MACHINE_PREFIX}${collection}/${start}`);
+  const resumed = prefixes.findIndex((prefix) => cursor?.startsWith(prefix));
+  for (const prefix of prefixes.slice(Math.max(resumed, 0))) {
     // One more item shows whether there is another page. Large values may end a page before its limit.
-    const query = { prefix: `${MACHINE_PREFIX}${collection}/${start}`, cursor, local };
+    const query = { prefix, cursor: prefix === prefixes[resumed] ? cursor : null, local };
     const { body, next } = await api.get<Entry[]>("values", { ...query, limit: PAGE_ITEMS + 1 - entries.length });
     entries.push(...body);
     if (next !== null || entries.length > PAGE_ITEMS) return { entries: entries.slice(0, PAGE_ITEMS), more: true };

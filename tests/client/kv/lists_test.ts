@@ -5,7 +5,7 @@ import type { ClientResponse, ListRequest } from "../../../src/protocol/requests
 import type { KeyChange } from "../../../src/store/rows/changes.ts";
 import { seekIn, type Selection, takeRows } from "../../../src/store/rows/listing.ts";
 import { revisionAt, revisionOf, type Row } from "../../../src/store/steps.ts";
-import { assertEquals, assertMatch } from "../../assert.ts";
+import { assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 
 /** Returns lists whose requests get these responses. */
 function scripted(...responses: object[]): Lists {
@@ -108,6 +108,15 @@ Deno.test("a list of several pages is a consistent snapshot, whatever its option
       if (next !== undefined || !("separator" in options)) assertEquals(found.more, next !== undefined, name);
     }
   }
+});
+
+Deno.test("a list refuses to continue after a key outside its prefix", async () => {
+  const { lists } = new ChangingStore(1);
+  for (const after of ["1", "d"]) {
+    await assertRejects(() => lists.list("c/", { after }), TypeError, "after must start with the prefix");
+    await assertRejects(() => lists.pages("c/", { after }).next(), TypeError, "after must start with the prefix");
+  }
+  for (const after of ["", "c/", "c/1"]) assertEquals((await lists.list("c/", { after })).outcome, "value");
 });
 
 /** Lists 4096 keys in the folder `a/` and one in `b/`, in pages of up to `pageBytes`. Returns the requests' limits. */

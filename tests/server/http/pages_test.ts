@@ -53,7 +53,14 @@ systemTest("lists take a limit and a cursor, whatever the keys are", async () =>
     (await followLinks(http.url(`/leases${query}`))).map((page) => page.map((item) => Object(item).lease).join(""));
   assertEquals([await leases(""), await leases("?limit=2")], [["bca"], ["ab", "c"]]);
   for (
-    const query of ["values?prefix=&limit=0", "values?prefix=&limit=x", 'values?prefix=&cursor="', "leases?cursor=%20"]
+    const query of [
+      "values?prefix=&limit=0",
+      "values?prefix=&limit=x",
+      'values?prefix=&cursor="',
+      "leases?cursor=%20",
+      "values?prefix=a/&cursor=b",
+      "jobs?prefix=b/&cursor=a",
+    ]
   ) {
     assertEquals((await http.ask("GET", `/${query}`))[0], 400, query);
   }

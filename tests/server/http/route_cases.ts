@@ -52,7 +52,7 @@ export const CASES: Record<string, Case[]> = {
   "/values": [
     ["read all", "GET /values"],
     ["read all", "GET /values?prefix="],
-    ["read app", "GET /values?prefix=app/&cursor=b&limit=9"],
+    ["read app", "GET /values?prefix=app/&cursor=app/b&limit=9"],
     ...reads("GET /values?prefix=KEY", "GET /values?prefix=KEY&keys&local", "GET /values?prefix=KEY&after=0"),
     ...reads("GET /values?prefix=KEY&keys&separator=/"),
     ...writes("DELETE /values?prefix=KEY", "DELETE /values?prefix=KEY&atomic=false"),
