@@ -159,7 +159,10 @@ systemTest("a restore ignores the stored indexes of a backup, and the nodes comp
 
 systemTest("--repair writes nothing to a cluster without a state machine", async () => {
   await using cluster = await start();
-  assertStringIncludes(await cluster.run(1, ["kv", "put", "--repair", keyOf(1), "1"]), "needs a state machine");
+  assertStringIncludes(
+    await cluster.run(1, ["kv", "put", "--repair", keyOf(1), "1", "--expect-none"]),
+    "needs a state machine",
+  );
   assertEquals(Object(await cluster.client.kv.list("")).entries, []);
 });
 

@@ -65,14 +65,15 @@ systemTest("--repair of a missing item suggests the encoded key that was probabl
   ];
   for (const [meant, typed, stored, creates] of cases) {
     await node.board.do("add", meant);
-    const text = await put(creates ? 0 : 1, typed);
-    assertEquals(text.includes("has created one"), creates, text);
+    const text = await put(creates ? 0 : 1, typed, "--expect-none");
     assertStringIncludes(text.replaceAll("'", ""), `item ${JSON.stringify(meant)}, at _machine/cards/${stored}`);
   }
   assertStringIncludes(await node.run(1, "kv", "del", "--repair", "_machine/cards/202"), "#c202");
   assertStringIncludes(await node.run(1, "kv", "get", "_machine/cards/202"), "#c202");
-  assertStringIncludes(await put(0, "300"), "would be at '_machine/cards/#c300'");
-  for (const quiet of [await put(0, "#c201"), await put(0, "#c301", "--expect-none")]) {
+  assertStringIncludes(await put(0, "300", "--expect-none"), "would be at '_machine/cards/#c300'");
+  assertStringIncludes(await put(2, "#c201"), "--repair needs --expect");
+  assertStringIncludes(await node.run(2, "kv", "list", "a/", "--after", "b"), "--after=a/b");
+  for (const quiet of [await put(0, "#c301", "--expect-none"), await put(0, "#c301", "--expect", "1")]) {
     assert(/^chosen revision \d+$/.test(quiet), quiet);
   }
 });

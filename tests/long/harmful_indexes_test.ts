@@ -99,7 +99,8 @@ class Board implements AsyncDisposable {
   }
 
   async repair(): Promise<void> {
-    const args = ["kv", "put", "--repair", BAD_KEY, '{"rank":-1}', "--config", this.cluster.configFile];
+    const expect = ["--expect", JSON.stringify({ rank: BAD_RANK })];
+    const args = ["kv", "put", "--repair", BAD_KEY, '{"rank":-1}', ...expect, "--config", this.cluster.configFile];
     const { code, stderr } = await runPaxos(args);
     assertEquals(code, 0, stderr);
     for (const name of NAMES) {

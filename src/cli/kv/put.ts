@@ -27,7 +27,7 @@ export const put: Command = command({
     ...EXPIRY,
     ...LITERAL,
     binary: "store standard input as bytes if it is too large as text",
-    repair: "set an item of a state machine, under _machine/, to this JSON; its indexes follow",
+    repair: "set an item of a state machine, under _machine/, to this JSON; needs --expect or --expect-none",
     ...CONDITIONS,
     ...EXPECT_NONE,
     ...NODE,

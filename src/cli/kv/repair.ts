@@ -6,7 +6,6 @@ import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
-import { quoted, withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { likelyKeyHint } from "./machine_keys.ts";
 import { failedBeforeWrite, type Send } from "./writes.ts";
@@ -34,6 +33,10 @@ export function repairOf(key: string, given: Options, terminal: Terminal): (valu
   const expect = given["expect-none"] ? null : given.expect;
   return (value) => async (client, call) => {
     if (value instanceof Uint8Array) throw new UsageError("standard input is not UTF-8 text: an item must be JSON");
+    // If a migration has converted the item since it was read, the repair would store the old shape in the new version.
+    if (value !== null && expect === undefined) {
+      throw new UsageError("--repair needs --expect with the text from kv get, or --expect-none for a new item");
+    }
     // Any other cluster could store the call as its unnamed value. The read finds a node that is up to date.
     const found = await client.get({ ...call, key: MACHINE_PREFIX });
     if (found.outcome !== "value") return failedBeforeWrite(found);
@@ -43,12 +46,6 @@ export function repairOf(key: string, given: Options, terminal: Terminal): (valu
     if (!status.machine) return { outcome: "not_chosen", reason: NEEDS_MACHINE, node };
     const outcome = await client.propose(JSON.stringify([REPAIR, { key, value, expect }]), call);
     const wasMissing = outcome.outcome === "chosen" && Object(tryParse(outcome.result ?? "")).existed === false;
-    if (wasMissing && value !== null && expect !== null) {
-      const undo = withProgramName(`paxos kv del --repair ${quoted(key)}`);
-      terminal.note(
-        escapeForTerminal(`warning: there was no such item, so this has created one. To undo that: ${undo}`),
-      );
-    }
     const mayBeMistyped = wasMissing || (outcome.outcome === "not_chosen" && await isAbsent(client, key, call));
     const hint = mayBeMistyped ? await likelyKeyHint(client, key, call) : null;
     if (hint !== null) terminal.note(escapeForTerminal(hint));

@@ -53,7 +53,10 @@ export async function badItem(run: ScenarioRun): Promise<void> {
   }
 
   async function repair(): Promise<void> {
-    await deployment.paxos(["kv", "put", "--repair", VICTIM_KEY, JSON.stringify({ customer: 0, price: 5 })]);
+    const found = await client.kv.get(VICTIM_KEY);
+    assert(found.outcome === "value" && found.entry?.text, "the item cannot be read");
+    const item = JSON.stringify({ customer: 0, price: 5 });
+    await deployment.paxos(["kv", "put", "--repair", VICTIM_KEY, item, "--expect", found.entry.text]);
     model.rows[VICTIM] = [VICTIM, 0, 500];
     for (const name of names) {
       await deployment.cluster.until(name, "no finding is left", ({ troubles }) => troubles.length === 0);
