@@ -194,7 +194,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
     if (options.log) log({ ...event });
     else if (event.kind === "notice" && event.change === MACHINE_NOTICE) {
       console.error(`Node ${name}: ${event.text}`);
-    } else if (event.kind === "trouble" && (event.code === "query_failed" || event.code === "misfit")) {
+    } else if (event.kind === "trouble" && ["late_use", "misfit", "query_failed"].includes(event.code!)) {
       // Neither a caller nor a health check gets the cause.
       console.error(escapeForTerminal(`Node ${name}: ${event.text}`));
     }

@@ -203,6 +203,8 @@ export interface Program {
   readonly names: Readonly<Record<CallTable, readonly string[]>>;
   /** Set by the node that runs the machine, if any. Reads a key or runs a query on that node's replica. */
   readAtNode?: (key: string) => string | null;
+  /** Set by the host, if any. Gets the error for code that has outlived its call, before that error is thrown. */
+  onLateUse?: (error: Error) => void;
   readonly recurring: Periods;
   /** The former names of renamed calls count, here and in `code`. */
   hasCommand(name: string): boolean;

@@ -9,7 +9,10 @@ import type { OperationResult } from "../store/operations.ts";
 import type { Replicable } from "../machine/program.ts";
 import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../paxos/chain/ports.ts";
 
-/** The clock and the random numbers. They are injected, so that a seed and the inputs determine a run. */
+/**
+ * The clock and the random numbers. They are injected, so that a seed and the inputs determine a run. The commands of a
+ * state machine get these random numbers too, so give a real node with one a secure source.
+ */
 export interface Env extends BaseEnv {
   /**
    * The latest possible time on the monotonic clock. It is ahead of `now` if the host was suspended. Not needed where
@@ -169,7 +172,7 @@ export type Effect =
     /** Set if `text` can quote a value, an argument or an error of the state machine: the warning without those. */
     readonly redactedText?: string | undefined;
     /** Identifies the warnings that a host may want to act on. */
-    readonly code?: "misfit" | "other_keys" | "overlong_call" | "query_failed";
+    readonly code?: "late_use" | "misfit" | "other_keys" | "overlong_call" | "query_failed";
     /** For `overlong_call`, the refusal that the caller gets. */
     readonly reason?: string;
     /** Whether the node is about to replace a store that may be the only right one. */

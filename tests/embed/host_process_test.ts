@@ -7,6 +7,7 @@ import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";
 const PROGRAMS = {
   "whenever fake timers are installed or removed": "fake_timers_program.mjs",
   "apart from the application's threads and AsyncLocalStorage": "shared_process_program.mjs",
+  "after a command has left a write behind": "late_write_program.mjs",
 };
 const IMPORT_MAP = fromFileUrl(new URL("../../src/npm_import_map.json", import.meta.url));
 

@@ -1,4 +1,5 @@
 // Queries must not be able to tell the cache of parsed items from parsing each item again.
+import { Call } from "../../src/machine/run/call.ts";
 import { collection, each, machine, type Range } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/define/random.ts";
 import { ReadSet } from "../../src/machine/run/queries/read_set.ts";
@@ -66,7 +67,8 @@ function ask(replica: MachineReplica, rows: Rows, scan: Scan, maxWeight?: number
   const keys = Object.assign(replica.workspace(rows, false, maxWeight), { reads });
   let answer;
   try {
-    answer = keys.run(() => replica.program.query(keys, JSON.stringify(["scan", scan]), PLACE));
+    const query = new Call("query", JSON.stringify(["scan", scan]));
+    answer = keys.run(replica.program, query, () => replica.program.query(keys, query.text, PLACE));
   } catch (error) {
     answer = String(error);
   }

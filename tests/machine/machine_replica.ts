@@ -1,4 +1,5 @@
 // The store and indexes of one node, for tests that decide when each call, page and slice runs.
+import { Call } from "../../src/machine/run/call.ts";
 import { type DataVersion, dataVersionReader } from "../../src/machine/deploys/data_version.ts";
 import { DerivedIndexes } from "../../src/machine/indexes/derived_indexes.ts";
 import { watchedKey } from "../../src/machine/indexes/reader.ts";
@@ -43,8 +44,10 @@ export class MachineReplica {
 
   /** Returns the writes of a command, without applying them. */
   run(call: unknown[], keys = this.workspace()): Write[] {
-    keys.run(() =>
-      this.program.command(keys, { kind: "command", session: [0, "", 0], text: JSON.stringify(call) }, PLACE)
+    keys.run(
+      this.program,
+      new Call("command", JSON.stringify(call)),
+      () => this.program.command(keys, { kind: "command", session: [0, "", 0], text: JSON.stringify(call) }, PLACE),
     );
     return keys.writes;
   }
@@ -56,7 +59,8 @@ export class MachineReplica {
   ask(call: unknown[], reads?: ReadSet): unknown {
     const keys = this.workspace();
     keys.reads = reads;
-    return JSON.parse(keys.run(() => this.program.query(keys, JSON.stringify(call), PLACE)) ?? "null");
+    const query = new Call("query", JSON.stringify(call));
+    return JSON.parse(keys.run(this.program, query, () => this.program.query(keys, query.text, PLACE)) ?? "null");
   }
 
   /** Returns the writes of the next page, without applying them. */

@@ -164,6 +164,9 @@ const NEWER_METHODS = /^((to|from|setFrom)(Hex|Base64)|try|escape|isError|sumPre
 /** It tests for the methods before it calls them. */
 const HAS_FALLBACK = "src/client/kv/encoding.ts";
 /** An embedded node leaves signals, uncaught errors, globals and the exit to the application. */
+/** It listens for uncaught errors, but acts only on those that the node has thrown and logged. */
+const HANDLES_OWN_ERRORS = "src/system/platform/survivable_errors.ts";
+
 const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependListener|chdir|umask)$/;
 
 /** `src/paxos/instance/learner.ts` is in layer `paxos/instance`, `src/cli/kv/put.ts` in `cli`. */
@@ -259,6 +262,8 @@ function unportable(files: Files, imports: Imports): string[] {
         ? "it uses Deno, but also runs on Node.js: go through the platform"
         : NEWER_THAN_NODE.test(text) || (before === "." && NEWER_METHODS.test(text) && path !== HAS_FALLBACK)
         ? `it uses ${text}, which Node.js 22 lacks`
+        : path === HANDLES_OWN_ERRORS && (text === "addEventListener" || /^(on|once)$/.test(member))
+        ? null
         : (text === "process" && PROCESS_CONTROL.test(member)) || (text === "globalThis" && before !== "in") ||
             (text === "addEventListener" && before !== ".") || text === "addSignalListener"
         ? `it uses ${text}, but the process belongs to the application`

@@ -50,6 +50,6 @@ export class MachineData {
     // The conversion for an older caller needs the answer as text.
     const taker = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.taker;
     const run = (text: string): string | undefined => this.program.query(keys, text, place, taker) ?? undefined;
-    return keys.run(() => runBound(this.program, keys, call, run)) ?? null;
+    return keys.run(this.program, call, () => runBound(this.program, keys, call, run)) ?? null;
   }
 }

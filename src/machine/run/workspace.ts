@@ -4,8 +4,9 @@ import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../store/limits.ts";
 import { failureQuoting, machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { SortedMap } from "../../common/sorted_map.ts";
-import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys } from "../program.ts";
+import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys, Program } from "../program.ts";
 import { LAYOUT_KEY } from "../machine_keys.ts";
+import type { Call } from "./call.ts";
 import type { ReadSet } from "./queries/read_set.ts";
 import { ALL_KEYS, IndexOverlay, type IndexSource } from "../indexes/layers.ts";
 import { EntryReader } from "../indexes/reader.ts";
@@ -55,6 +56,11 @@ export class Workspace implements Keys {
   /** The highest written key. Only `scanAhead` needs it. */
   #highest: string | undefined;
   #deferral: RefusalError | undefined;
+  /** Set once `run` has returned. */
+  #ended: Call | undefined;
+  #onLateUse: Program["onLateUse"];
+  /** All late uses throw the same error, so that a loop of them is reported once. */
+  #lateUse: Error | undefined;
   readonly #written = new Map<string, string | null>();
   /** The written items that exist. Only scans need them in order. */
   #sorted: SortedMap<Item> | undefined;
@@ -113,6 +119,7 @@ export class Workspace implements Keys {
   }
 
   set(key: string, value: string | null): void {
+    this.#refuseIfEnded();
     if (!this.isWritable) throw machineFailure("only a command can change a collection: move the write into one");
     const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
     if (problem !== null) throw failureQuoting(key, (shown) => problem.replace(key, () => shown));
@@ -208,6 +215,7 @@ export class Workspace implements Keys {
   }
 
   openIndex(index: IndexFunction): IndexReader | IndexOutage {
+    this.#refuseIfEnded();
     this.#ownIndexes ??= new IndexOverlay(this.indexes!, this, this.#written.keys());
     const entries = this.#ownIndexes.open(index);
     if (typeof entries === "string") return entries;
@@ -222,22 +230,50 @@ export class Workspace implements Keys {
   }
 
   defer(reason: string): never {
+    this.#refuseIfEnded();
     throw this.#deferral = new RefusalError(REFUSALS.unavailable(reason));
   }
 
-  /** Runs a call. If the call has used `defer`, throws that error, even if the machine's code has caught it. */
-  run<T>(call: () => T): T {
+  /**
+   * Runs the code of a call, after which nothing can be read or written. If the call has used `defer`, throws that
+   * error, even if the machine's code has caught it.
+   */
+  run<T>({ onLateUse }: Program, call: Call, code: () => T): T {
     try {
-      const result = call();
+      const result = code();
       if (this.#deferral === undefined) return result;
     } catch (error) {
       if (this.#deferral === undefined) throw error;
+    } finally {
+      this.#ended = call;
+      this.#onLateUse = onLateUse;
     }
     throw this.#deferral;
   }
 
+  /** A callback or promise may outlive its call. Its writes would go nowhere, and it would read another state. */
+  #refuseIfEnded(): void {
+    if (this.#ended === undefined) return;
+    if (this.#lateUse === undefined) {
+      this.#lateUse = lateUseOf(this.#ended);
+      this.#onLateUse?.(this.#lateUse);
+    }
+    throw this.#lateUse;
+  }
+
   #charge(length: number): void {
+    this.#refuseIfEnded();
     this.weight = Math.min(this.weight + length + OVERHEAD_BYTES, this.maxWeight);
     if (this.weight === this.maxWeight) throw new RefusalError(REFUSALS.callTooLarge(this.maxWeight));
   }
+}
+
+function lateUseOf({ kind, names }: Call): Error {
+  const subject = kind === "maintenance"
+    ? "a step of a migration"
+    : `the ${kind === "query" ? kind : "command"} ${[...new Set(names)].join(", ")}`;
+  return machineFailure(
+    `${subject} has used a collection or the timers after it had ended, which has no effect: ` +
+      "remove the await, promise or callback, and use an action for work that must wait",
+  );
 }

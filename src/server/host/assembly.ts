@@ -8,6 +8,8 @@ import { AddressBook } from "../../system/net/address_book.ts";
 import { isLoopbackHost, type Lookup, writeAddress } from "../../system/net/addresses.ts";
 import type { Machine } from "../../system/storage/atomic_file.ts";
 import { StepClocks, systemEnv } from "../../system/platform/clock.ts";
+import { survive } from "../../system/platform/survivable_errors.ts";
+import { describeWithoutValues } from "../../machine/run/machine_errors.ts";
 import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
 import { bindSocket, type DatagramSocket } from "../../system/net/datagram_socket.ts";
 import { Drops } from "./drops.ts";
@@ -169,6 +171,13 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const { program } = node.state;
   if (program !== null && options.sourcePath !== undefined) {
     program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
+  }
+  if (program !== null) {
+    // A client can send the same command to every node, so ending the process would end the cluster.
+    program.onLateUse = (error) => {
+      survive(error);
+      log.event({ kind: "trouble", code: "late_use", text: describeWithoutValues(error) });
+    };
   }
   const hasOldFile = (name: string) =>
     findStateFile(options.stateDir, { name, cluster }, options.machine) !== statePath(options.stateDir, cluster, name);

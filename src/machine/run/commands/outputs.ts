@@ -12,7 +12,6 @@ import type { Program } from "../../program.ts";
 import { endTimer } from "../../timers/recurrences.ts";
 import { builtInOf, runBuiltIn } from "../built_ins.ts";
 import { callOf } from "../call.ts";
-import { isMigration } from "../maintenance_updates.ts";
 import { type Rows, Workspace } from "../workspace.ts";
 
 /**
@@ -30,7 +29,7 @@ export function runCommand(program: Program, keys: Workspace, given: SingleCall,
     program.command(keys, text === given.text ? given : { ...given, text }, place);
   const runCall = (): string | undefined =>
     builtIn === undefined ? runBound(program, keys, call, run) : runBuiltIn(builtIn, call, keys, place, program);
-  const result = isMigration(given) ? runCall() : keys.run(runCall);
+  const result = keys.run(program, call, runCall);
   const { writes } = keys;
   return result === undefined || given.kind !== "command" ? { writes } : { writes, result };
 }
