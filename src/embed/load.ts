@@ -37,7 +37,7 @@ export function load<M extends MachineInstance>(
   standalone[PLACE] = { instanceNumber: instance, position: 0, now };
   standalone.restore(rows);
   standalone.runMaintenance();
-  standalone.checkItems();
+  standalone.checkItems(true);
   return machine;
 }
 

@@ -100,10 +100,33 @@ export const TIMERS = ".timers";
 
 export type CallTable = "commands" | "queries";
 
+/** A kind of misfit that the recorded build has found in the data. */
+export interface KnownMisfit {
+  /** The name of a check or a unique index. */
+  readonly check: string;
+  /** A hash of the `kind` of a `Misfit`. */
+  readonly kind: number;
+  /** How many items have it. A field that the schema ignores has no count, because commands may store it anywhere. */
+  readonly count?: number;
+  /** Set if a later build has written it, and was rolled back. */
+  readonly isForeign?: true;
+}
+
+/** The build that runs the machine's calls. The numbers are those of a `Build`. */
+export interface BuildRecord {
+  /** There are several if each host has a bundle of its own. */
+  readonly ids: readonly number[];
+  readonly outline: number;
+  /** The IDs and outlines of the builds that it has replaced, the latest last. */
+  readonly former: readonly number[];
+  /** The stored names of its collections. */
+  readonly collections: readonly string[];
+  readonly misfits: readonly KnownMisfit[];
+}
+
 /** What past deploys have recorded in the layout row. Any part may be absent. */
 export interface DeployRecord {
-  /** The only build that may run the pending steps, and that may run calls while steps are pending. */
-  readonly buildId?: string | undefined;
+  readonly build?: BuildRecord;
   /** For each version, a hash of the IDs of the steps with which it has taken effect. */
   readonly applied?: Readonly<Record<number, number>>;
   /** `CallHistory.oldest` of the build that made the last version switch. */
@@ -208,27 +231,23 @@ export interface Program {
   readonly recurring: Periods;
   /** The former names of renamed calls count, here and in `code`. */
   hasCommand(name: string): boolean;
-  /** The sorted names of the calls, their source text, and that of the indexes. */
-  readonly code: Readonly<
-    { commands: readonly string[]; queries: readonly string[]; source: string; indexSource: string }
-  >;
+  /** The sorted names of the calls, and the source text of all its functions. */
+  readonly code: Readonly<{ commands: readonly string[]; queries: readonly string[]; source: string }>;
   /** Replaces or deletes one item, by its key in the store. */
   repair(keys: Keys, key: string, value: string | null): void;
   readonly model: DataModel;
   readonly calls: CallHistory;
   readonly actions: DeclaredActions;
-  /**
-   * Distinguishes the builds of one version (see `build_id.ts`). If the machine declares no ID, the host may set one.
-   */
-  buildId: string | undefined;
+  /** That of the definition. */
+  readonly buildId: string | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
   migrate(keys: Keys, place: CommandPlace): void;
   readonly indexes: readonly IndexFunction[];
   /** The stored names of its collections. */
   readonly collections: readonly string[];
-  /** The schemas, each as an index without entries, whose function throws if an item does not fit. */
+  /** The schemas, each as an index without entries, whose function throws a `misfitError` for an item. */
   readonly checks: readonly IndexFunction[];
-  /** Returns text that usually changes with the schemas. It runs the machine's code. */
+  /** Returns text that changes with the fields of its schemas. It runs the machine's code. */
   describeSchemas(): string;
   command(keys: Keys, call: SingleCall, place: CommandPlace): string | undefined;
   /** Returns `null` if `taker` has accepted the answer. */

@@ -72,7 +72,8 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
-    const state = new MachineState(new Members(options.founders), options.createMachine?.(), options.maxSessions);
+    const { createMachine, founders, maxSessions, sourceHash = 0 } = options;
+    const state = new MachineState(new Members(founders), createMachine?.(), maxSessions, sourceHash);
     super(options, state, new PaxosInstance(options.name, state.members.quorumSize));
   }
 

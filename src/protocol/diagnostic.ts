@@ -97,14 +97,11 @@ export type FindingCode =
   | "different_builds"
   | "edited_migration"
   | "fatal_call"
-  | "missing_build_id"
   | "missing_command"
   | `${"held" | "waiting"}_actions`
   | `${"failed" | "unversioned" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"
-  | "other_schema"
-  | "other_source"
   | "unbound_calls"
   | "undeclared_collection"
   | "volatile_state"

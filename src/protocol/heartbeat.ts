@@ -16,40 +16,23 @@ export interface Hello {
   readonly follows?: boolean;
   /** The name of the sender's state machine, if it has one. */
   readonly machine?: string;
-  /** The runtime that has printed the source text of that machine. Absent for Deno. */
-  readonly runtime?: string;
   /**
-   * Set if it has a machine. `indexState` is `ready`, `building` or `failed`. `id` is its build ID,
-   * and `lastConversion` the highest version that has a step or changes a call. `collectionsHash` covers the stored
-   * names of the collections, and `collections` has a hash of each if the receiver has other ones.
-   * `misfits` counts the items that fail each schema or unique index, by a hash of its name, and is
-   * incomplete while the node `isChecking`. A build `isOnTrial` until it is known to fit the data.
-   * Builds with the same `schemas` trust each other to check what they write.
+   * Set if it has a machine. `id`, `outline` and `isDeclared` identify its build, which `hasMistake` while it is not
+   * known to fit the data. `indexState` is `ready`, `building` or `failed`.
    */
   readonly build?: Readonly<
     {
       version: number;
+      id: number;
+      outline: number;
+      isDeclared: boolean;
       hasMistake?: boolean;
       wantsLease?: boolean;
       indexState?: string;
-      id?: string;
-      lastConversion?: number;
-      collectionsHash?: number;
-      collections?: readonly number[];
-      misfits?: readonly (readonly [name: number, count: number])[];
-      schemas?: number;
-      isChecking?: boolean;
-      isOnTrial?: boolean;
     }
   >;
-  /**
-   * Hashes of a machine's code. `shape` covers all that decides which calls it can run, `source` the text of
-   * its calls, and `indexSource` that of its indexes. `calls` has the names of the calls, unless the receiver is known
-   * to have the same shape.
-   */
-  readonly code?: Readonly<
-    { shape: number; source: number; indexSource?: number; calls?: Record<"commands" | "queries", readonly number[]> }
-  >;
+  /** The hashes of the names of its calls, unless the receiver is known to have the same outline. */
+  readonly calls?: Record<"commands" | "queries", readonly number[]>;
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;
   /** The `idempotencyTtlMs` of its build. */
@@ -128,9 +111,6 @@ export interface PeerProgress {
   /** A lower bound on the progress of that storage ID. */
   readonly progress: Progress;
 }
-
-/** The `runtime` of a node whose heartbeat names none. */
-export const DENO = "deno";
 
 /** A replaced cluster, and its first instance that the recovery lacked. */
 export type Predecessor = readonly [clusterId: string, instanceNumber: number];

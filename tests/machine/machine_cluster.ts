@@ -34,6 +34,14 @@ export function spend(ms: number): void {
   while (isInterruptible && spentMs > allowedMs) Atomics.wait(NEVER_SET, 0, 0);
 }
 
+const SOURCE_HASHES = new Map<AnyMachineClass, number>();
+
+/** Each class stands for other files. */
+export function sourceHashOf(Machine: AnyMachineClass): number {
+  if (!SOURCE_HASHES.has(Machine)) SOURCE_HASHES.set(Machine, SOURCE_HASHES.size);
+  return SOURCE_HASHES.get(Machine)!;
+}
+
 export class MachineCluster extends VirtualCluster {
   /** The node that has run the machine's code last. */
   running = "";
@@ -74,7 +82,8 @@ export class MachineCluster extends VirtualCluster {
         return spentMs > limitMs ? Infinity : spentMs;
       };
       this.crash(name);
-      this.start(name, { createMachine: () => new Machine(), runWithin: timed, ...more });
+      const sourceHash = sourceHashOf(Machine);
+      this.start(name, { createMachine: () => new Machine(), sourceHash, runWithin: timed, ...more });
     }
   }
 

@@ -1,4 +1,4 @@
-import { checkItem, StoredCollection, type WriteCheck } from "./collection.ts";
+import { StoredCollection, type WriteCheck } from "./collection.ts";
 import { entryOf, refuseDuplicate, splitUnique } from "../indexes/index_entry.ts";
 import { indexView, openIndex } from "../indexes/index_view.ts";
 import { isClosedBy, type Layout, parseLayout, stepsAhead, versionIn } from "../deploys/layout.ts";
@@ -10,8 +10,9 @@ import { type DeclaredCollection, declaredCollections } from "./declaration.ts";
 import type { Schema } from "./collection_types.ts";
 import type { KeyedDefinition } from "./option_types.ts";
 import { Items } from "./items.ts";
-import { failureQuoting } from "../../store/refusals.ts";
-import { misfitOf } from "./item_schemas.ts";
+import { checkNameOf, checkSchemas, recordFields, RollbackGuard } from "./item_checks.ts";
+import { misfitError } from "./misfits.ts";
+import { misfitsOf } from "./item_schemas.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
 import { describeThrown } from "../run/machine_errors.ts";
 
@@ -44,11 +45,11 @@ export class Catalog {
         return index.isUnique ? { ...plain, splitUnique } : plain;
       });
       this.indexes.push(...indexes);
-      this.#prepared.push({ declared, indexes, check: writeCheckOf(declared, indexes) });
+      this.#prepared.push({ declared, indexes, check: this.#writeCheckOf(declared, indexes) });
       if (schemas === null) continue;
-      this.checks.push(this.#functionOf(storedName, `${storedName}.(schema)`, (id, text) => {
-        const misfit = misfitOf(schemas, id, text);
-        if (misfit !== null) throw failureQuoting(misfit, (why) => why);
+      this.checks.push(this.#functionOf(storedName, checkNameOf(declared), (id, text) => {
+        const misfits = misfitsOf(schemas, id, text);
+        if (misfits.length > 0) throw misfitError(misfits);
         return null;
       }));
     }
@@ -86,7 +87,7 @@ export class Catalog {
 
   /** Returns the collections for a command or query. */
   open(keys: Keys): Record<string, object> {
-    const { steps } = this.#parse(keys.get(LAYOUT_KEY));
+    const { steps, deploy } = this.#parse(keys.get(LAYOUT_KEY));
     const collections: Record<string, object> = {};
     for (const { declared, indexes, check } of this.#prepared) {
       const name = declared.storedName;
@@ -95,6 +96,7 @@ export class Catalog {
         continue;
       }
       const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.model, steps);
+      items.guard = RollbackGuard.for(declared, deploy?.build);
       const collection = collections[declared.name] = new StoredCollection(items, check);
       for (let at = 0; at < indexes.length; at++) {
         // This hides the collection's `count` if an index has that name.
@@ -103,16 +105,19 @@ export class Catalog {
     }
     return collections;
   }
-}
 
-function writeCheckOf(declared: DeclaredCollection, indexes: readonly IndexFunction[]): WriteCheck | undefined {
-  if (declared.schemas === null && indexes.length === 0) return undefined;
-  return ({ keys }, id, text) => {
-    const entries = checkItem(declared, id, text);
-    declared.indexes.forEach(({ name, isUnique }, at) => {
-      if (isUnique && entries[at]) refuseDuplicate(openIndex(keys, indexes[at]!), entries[at], declared.name, name);
-    });
-  };
+  #writeCheckOf(declared: DeclaredCollection, indexes: readonly IndexFunction[]): WriteCheck | undefined {
+    if (declared.schemas === null && indexes.length === 0) return undefined;
+    return ({ keys }, id, text) => {
+      const unknownFields = checkSchemas(declared, id, text);
+      declared.indexes.forEach((index, at) => {
+        // An index function that throws would close its index on every node.
+        const entry = entryOf(index, id, text);
+        if (index.isUnique && entry) refuseDuplicate(openIndex(keys, indexes[at]!), entry, declared.name, index.name);
+      });
+      if (unknownFields.length > 0) recordFields(keys, this.#parse(keys.peek(LAYOUT_KEY)), declared, unknownFields);
+    };
+  }
 }
 
 function convertForIndex(items: ConvertingItems, id: string, text: string): string {

@@ -1,13 +1,11 @@
-import { fromJson } from "../../common/json.ts";
 import type { Collection, Key, Range } from "./collection_types.ts";
 import type { Items, ParsedItem } from "./items.ts";
 import { encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
 import { boundsOf, refuseMissingPrefix } from "./range.ts";
-import { failureQuoting } from "../../store/refusals.ts";
 import { entryOf } from "../indexes/index_entry.ts";
 import type { DeclaredCollection } from "./declaration.ts";
-import { misfitOf } from "./item_schemas.ts";
+import { checkSchemas } from "./item_checks.ts";
 
 /** Throws if an item must not be stored. */
 export type WriteCheck = (items: Items, id: string, text: string) => void;
@@ -25,12 +23,13 @@ export class StoredCollection implements Collection<Key, unknown> {
   get(key: Key): unknown {
     const id = encodeKey(key);
     const text = this.#items.stored(id);
-    return text === null ? undefined : fromJson(this.#items.current(id, text));
+    return text === null ? undefined : this.#items.decode(id, text);
   }
 
   set(key: Key, value: unknown): void {
-    const text = toJson(value);
+    const given = toJson(value);
     const id = encodeKey(key);
+    const text = this.#items.guard?.keepFields(this.#items, id, given) ?? given;
     this.#check?.(this.#items, id, text);
     this.#items.write(id, text);
   }
@@ -66,9 +65,7 @@ export class StoredCollection implements Collection<Key, unknown> {
  * Throws unless an item fits the schemas of its collection, and all its index functions work on it. One that throws
  * would close its index on every node. Returns the item's entry in each index.
  */
-export function checkItem({ name, schemas, indexes }: DeclaredCollection, id: string, text: string): (string | null)[] {
-  const misfit = schemas && misfitOf(schemas, id, text);
-  if (misfit === null) return indexes.map((index) => entryOf(index, id, text));
-  const next = "correct the item or the schema";
-  throw failureQuoting(misfit, (why) => `the item does not fit the schema of ${name}, because ${why}: ${next}`);
+export function checkItem(declared: DeclaredCollection, id: string, text: string): (string | null)[] {
+  checkSchemas(declared, id, text);
+  return declared.indexes.map((index) => entryOf(index, id, text));
 }

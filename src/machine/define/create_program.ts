@@ -1,4 +1,3 @@
-import { declaredBuildId } from "../deploys/build_id.ts";
 import { IndexLayer, IndexOverlay } from "../indexes/layers.ts";
 import { type Program, PROGRAM_INTERFACE } from "../program.ts";
 import { Workspace } from "../run/workspace.ts";
@@ -12,7 +11,8 @@ import { Page } from "../migrations/page.ts";
 import { changesOlderTimers, TimerCall } from "../timers/timer_versions.ts";
 import { timersOf } from "../timers/timers.ts";
 import type { Catalog } from "./catalog.ts";
-import { describeSchemas } from "./item_schemas.ts";
+import { schemaOf } from "./schema.ts";
+import { outlineOf } from "./schema_outline.ts";
 import { repair } from "./repair.ts";
 
 const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}]/g;
@@ -36,7 +36,7 @@ export function createProgram(catalog: Catalog): Program {
     cutsLongArguments,
     names,
     model,
-    buildId: buildId && declaredBuildId(buildId),
+    buildId,
     calls: {
       oldest: calls.oldest,
       lastChange: calls.changed.at(-1) ?? 0,
@@ -54,17 +54,23 @@ export function createProgram(catalog: Catalog): Program {
     code: {
       commands: calls.names.commands.toSorted(),
       queries: calls.names.queries.toSorted(),
-      source: sourceOf(definition.commands) + sourceOf(definition.queries) +
-        Object.values(calls.changes).flatMap(Object.entries).map(([name, change]) => name + sourceOf(change ?? {}))
-          .join(),
-      indexSource: sourceOf(Object.fromEntries(indexes.map(({ fullName, keyOf }) => [fullName, keyOf]))),
+      source: [
+        definition.commands,
+        definition.queries,
+        ...Object.values(calls.changes).flatMap(Object.values).map((change) => change ?? {}),
+        indexes.map(({ keyOf }) => keyOf),
+        model.steps.map(({ run }) => run),
+      ].map((functions) => sourceOf(functions)).join(),
     },
     migrate: (keys, place) => new Page(catalog, keys, place).run(),
     indexes: catalog.indexes,
     collections: [...catalog.collections.keys()],
     checks: catalog.checks,
     describeSchemas: () =>
-      [...catalog.collections.values()].map(({ schemas }) => schemas && describeSchemas(schemas)).join(),
+      [
+        ...[...catalog.collections.values()].flatMap(({ schemas }) => [schemas?.key, schemas?.value]),
+        ...[definition.commands, definition.queries ?? {}].flatMap(Object.values).map(schemaOf),
+      ].map(outlineOf).join(),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
     hasCommand: (name) => calls.isCurrent("commands", name) || calls.isRenamed(name),

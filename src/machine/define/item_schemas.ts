@@ -3,57 +3,93 @@
 // something other than its types say.
 import { fromJson } from "../../common/json.ts";
 import { isObjectPrototype } from "../../common/realm.ts";
-import { formatPath, type Path, type StandardSchema, validate } from "./schema.ts";
 import { decodeKey } from "./key_encoding.ts";
+import type { Misfit } from "./misfits.ts";
+import { formatPath, type Path, type StandardSchema, validate } from "./schema.ts";
 
 export type ItemSchemas = Readonly<Record<"key" | "value", StandardSchema | undefined>>;
 
 const MAX_MESSAGE_LENGTH = 100;
+/** How many problems of one item are described. */
+const MAX_PROBLEMS = 32;
 
 /**
- * Says what is wrong with an item, as in "taxPercent is missing"; `null` if it fits. The text is as confidential as the
- * item: its path can have the keys of a record, and the schema's message can quote any part.
+ * Says how an item differs from its schemas, as in "taxPercent is missing". The texts are as confidential as the item:
+ * a path can have the keys of a record, and the schema's message can quote any part.
  */
-export function misfitOf({ key, value }: ItemSchemas, id: string, text: string): string | null {
-  return (key && check(key, decodeKey(id), "key")) ?? (value && check(value, fromJson(text), "value")) ?? null;
+export function misfitsOf({ key, value }: ItemSchemas, id: string, text: string): Misfit[] {
+  const misfits = value ? check(value, () => fromJson(text), "value") : [];
+  return key ? [...check(key, () => decodeKey(id), "key"), ...misfits] : misfits;
 }
 
-function check(schema: StandardSchema, input: unknown, part: "key" | "value"): string | null {
-  const { value: output, issues } = validate(schema, input, "a collection's schema");
-  const path = issues ? issues[0]?.path ?? [] : firstChange(input, output);
-  if (path === null) return null;
-  const field = formatPath(path);
-  const subject = part === "key" ? `the key${field}` : field || "the value";
-  const found = valueAt(input, path);
-  if (found === undefined) return `${subject} is missing${issues ? "" : ", and a schema's default is never applied"}`;
-  if (!issues) return `the schema would transform ${subject}, and its output is never used`;
-  const message = String(issues[0]?.message ?? "");
-  const reason = message === "" ? "" : ` (${message.slice(0, MAX_MESSAGE_LENGTH)})`;
-  return `${subject} is invalid${reason}`;
+/** Returns the `kind` of a misfit for a field that a schema ignores. */
+export function unknownFieldKind(name: PropertyKey): string {
+  return `unknown ${String(name)}`;
 }
 
-/** Returns the path of the first part that the output has added or changed. Parts that it has dropped do not count. */
-function firstChange(input: unknown, output: unknown): Path | null {
-  if (input === output) return null;
-  if (!isContainer(input) || !isContainer(output)) return [];
-  if (Array.isArray(input)) return Array.isArray(output) ? firstChangeInList(input, output) : [];
-  if (!isObjectPrototype(Object.getPrototypeOf(output) ?? Object.prototype)) return [];
-  for (const name in output) {
-    const part = output[name];
-    const rest = part === input[name] ? null : firstChange(input[name], part);
-    if (rest !== null && (part !== undefined || Object.hasOwn(input, name))) return [name, ...rest];
+function check(schema: StandardSchema, read: () => unknown, part: "key" | "value"): Misfit[] {
+  const { value: output, issues } = validate(schema, read(), "a collection's schema");
+  // A schema may change its input, as by filling in a default.
+  const item = read();
+  const subjectAt = (path: Path): string =>
+    part === "key" ? `the key${formatPath(path)}` : formatPath(path) || "the value";
+  if (issues) {
+    return (issues.length > 0 ? issues.slice(0, MAX_PROBLEMS) : [{ message: "" }]).map(({ message, path = [] }) => {
+      const problem = valueAt(item, path) === undefined ? "missing" : "invalid";
+      const reason = problem === "invalid" && message ? ` (${String(message).slice(0, MAX_MESSAGE_LENGTH)})` : "";
+      return { kind: `${problem} ${part} ${fieldOf(path)}`, text: `${subjectAt(path)} is ${problem}${reason}` };
+    });
   }
-  return null;
+  const found: Differences = { changed: [], dropped: [] };
+  compare(item, output, [], found);
+  const changed = found.changed.map((path): Misfit => ({
+    kind: `changed ${part} ${fieldOf(path)}`,
+    text: valueAt(item, path) === undefined
+      ? `${subjectAt(path)} is missing, and a schema's default is never applied`
+      : `the schema would transform ${subjectAt(path)}, and its output is never used`,
+  }));
+  return changed.concat(found.dropped.map((path) => ({
+    kind: unknownFieldKind(fieldOf(path)),
+    text: `${subjectAt(path)} is not in the schema`,
+    isUnknownField: true,
+  })));
 }
 
-/** `for in` would turn each position into text, which takes longer than most schemas. */
-function firstChangeInList(input: readonly unknown[], output: readonly unknown[]): Path | null {
-  if (input.length !== output.length) return [];
-  for (let position = 0; position < input.length; position++) {
-    const rest = firstChange(input[position], output[position]);
-    if (rest !== null) return [position, ...rest];
-  }
-  return null;
+/** The paths at which a schema's output has added or changed a part of an item, and those at which it lacks one. */
+type Differences = Readonly<Record<"changed" | "dropped", Path[]>>;
+
+function compare(input: unknown, output: unknown, path: PropertyKey[], found: Differences): void {
+  if (input === output) return;
+  if (!hasSameForm(input, output)) return note(found.changed, path);
+  const [given, made] = [input, output] as Record<PropertyKey, unknown>[];
+  const descend = (name: PropertyKey, part: unknown): void => {
+    if (part === made![name]) return;
+    path.push(name);
+    if (name in made!) compare(part, made![name], path, found);
+    else note(found.dropped, path);
+    path.pop();
+  };
+  // `for in` would turn each position into text, which takes longer than most schemas.
+  if (Array.isArray(input)) return input.forEach((part, position) => descend(position, part));
+  for (const name in given) descend(name, given[name]);
+  for (const name in made) if (!Object.hasOwn(given!, name)) descend(name, undefined);
+}
+
+function hasSameForm(input: unknown, output: unknown): boolean {
+  if (!isContainer(input) || !isContainer(output)) return false;
+  if (Array.isArray(input)) return Array.isArray(output) && input.length === output.length;
+  return isObjectPrototype(Object.getPrototypeOf(output) ?? Object.prototype);
+}
+
+/** Notes a field once, however many elements of a list have it. */
+function note(paths: Path[], path: Path): void {
+  if (paths.length < MAX_PROBLEMS && paths.every((other) => fieldOf(other) !== fieldOf(path))) paths.push([...path]);
+}
+
+/** Returns the last name in a path. The earlier ones may be the keys of a record, which differ from item to item. */
+function fieldOf(path: Path): string {
+  const names = Array.from(path, (segment) => typeof segment === "object" ? segment.key : segment);
+  return names.findLast((name) => typeof name === "string") ?? "";
 }
 
 function isContainer(value: unknown): value is Record<PropertyKey, unknown> {
@@ -67,22 +103,4 @@ function valueAt(root: unknown, path: Path): unknown {
     value = isContainer(value) && Object.hasOwn(value, key) ? value[key] : undefined;
   }
   return value;
-}
-
-/**
- * Returns text that usually changes with the schemas. The standard cannot describe a schema, so this has what the
- * schemas say about an empty object, and their JSON Schema if their library offers one.
- */
-export function describeSchemas({ key, value }: ItemSchemas): string {
-  const attempts = [key, value].flatMap((schema) => [
-    () => validate(schema!, {}).issues?.map(({ message, path = [] }) => formatPath(path) + message),
-    () => Object(schema)["~standard"].jsonSchema.input({ target: "draft-2020-12" }),
-  ]);
-  return attempts.map((describe) => {
-    try {
-      return JSON.stringify(describe());
-    } catch {
-      return "";
-    }
-  }).join();
 }

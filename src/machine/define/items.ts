@@ -1,3 +1,4 @@
+import type { RollbackGuard } from "./item_checks.ts";
 import type { ItemCache, Keys } from "../program.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { fromJson } from "../../common/json.ts";
@@ -8,6 +9,9 @@ import { copyJson, isContainer } from "../../common/json_copy.ts";
 
 /** The rows of one collection. An item's `id` is its encoded key, and its `text` is JSON. */
 export class Items {
+  /** Set after a rollback, if a later build has written items with another schema. */
+  guard: RollbackGuard | undefined;
+
   constructor(readonly keys: Keys, readonly name: string) {}
 
   /** Every call opens all collections, and uses few. */
@@ -29,15 +33,23 @@ export class Items {
     return text;
   }
 
+  /** Returns the value that the machine's code gets for a stored text. */
+  decode(id: string, stored: string): unknown {
+    const text = this.current(id, stored);
+    this.guard?.checkRead(this.keys, id, text);
+    return fromJson(text);
+  }
+
   /** Begins a scan. Returns the node's cache of `ParsedItem`s, if this call may use it. */
   openCache(): ItemCache | undefined {
+    if (this.guard !== undefined) return undefined;
     this.keys.cache?.begin(this.name);
     return this.keys.cache;
   }
 
   /** Returns a scanned item as the machine's code sees it. The cache, which lacks `name`, may keep it. */
   parse(cache: ItemCache | undefined, name: string, id: string, stored: string, idStart = 0): [Key, unknown] {
-    if (!cache?.wantsRow) return [decodeKey(id), fromJson(this.current(id, stored))];
+    if (!cache?.wantsRow) return [decodeKey(id), this.decode(id, stored)];
     const item = new ParsedItem(id, stored, idStart);
     const key = this.keyOf(id);
     const bytes = item.bytes + heapBytes(name) + 2 * heapBytes(key) + heapBytes(stored);

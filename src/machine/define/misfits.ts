@@ -12,5 +12,6 @@ export interface Misfit {
 
 /** Returns the error that one of `Program.checks` throws. The list must not be empty. */
 export function misfitError(misfits: readonly Misfit[]): Error {
-  return Object.assign(new Error(misfits[0]!.text), { misfits });
+  // A million items may have the same unknown field, and a stack trace would cost more than checking each.
+  return Object.assign(Object.create(Error.prototype), { message: misfits[0]!.text, misfits });
 }

@@ -95,8 +95,8 @@ export interface MachineDefinition<
    */
   readonly versions?: Readonly<Record<number, MachineVersion<NoInfer<keyof S>>>>;
   /**
-   * Identifies this build, as a commit does. Only a build that a majority has migrates the data. The default is a hash
-   * of the files that `paxos serve` has loaded. An embedded node has no default, so it needs this to deploy a version.
+   * Identifies this build, as a commit does. Only a build that a majority has runs calls. The default is a hash of the
+   * code, so set this if each host bundles the code itself, or if the machine's logic is in a package.
    */
   readonly buildId?: string | undefined;
   /** How long a call may run, in milliseconds. The node does nothing else meanwhile. The default is 1,000. */

@@ -17,11 +17,12 @@ import { Catalog } from "./catalog.ts";
 import type { Schema } from "./collection_types.ts";
 import type { KeyedDefinition } from "./option_types.ts";
 import { dueWork, unavailable } from "../deploys/data_version.ts";
-import { maintenanceCall, migrationCall } from "../run/maintenance_updates.ts";
+import { migrationCall } from "../run/maintenance_updates.ts";
 import { recurrenceCall } from "../timers/recurrences.ts";
 import { describeIndexFailure } from "../indexes/derived_index.ts";
 import { fromJson } from "../../common/json.ts";
-import { misfitsIn } from "../indexes/derived_indexes.ts";
+import { misfitsIn } from "../indexes/misfits.ts";
+import { isNewMisfit } from "../deploys/build_record.ts";
 
 /** No update is retried here. */
 const NO_SESSION: SessionTag = [0, "", 0];
@@ -85,9 +86,8 @@ export class StandaloneMachine implements Replicable {
    * first. That of a deploy, such as a migration's page, is returned alone.
    */
   dueTimers(now: number): SingleCall[] {
-    const { model, buildId, readAtNode, recurring } = this[PROGRAM];
+    const { model, readAtNode, recurring } = this[PROGRAM];
     const data = this.#data.version();
-    if (data.blocker?.kind === "other") return [maintenanceCall(".migrate.handOver", buildId ?? null)];
     if (dueWork(data) !== null) return [migrationCall(model.version)];
     if (data.blocker !== null) throw new Error(unavailable(data.blocker).text);
     this.#data.indexes.finish();
@@ -165,11 +165,17 @@ export class StandaloneMachine implements Replicable {
     return this.catalog.open(this.#data.open(false, Infinity));
   }
 
-  /** Throws if a stored item does not fit a schema or a unique index. */
-  checkItems(): void {
+  /**
+   * Throws if a stored item does not fit a schema or a unique index, or has a field that the schema ignores. With
+   * `isBackup`, it accepts the fields that a node would: those that the backup's own build has ignored too.
+   */
+  checkItems(isBackup = false): void {
     const { indexes } = this.#data;
     indexes.finish(indexes.tasks);
-    const [misfit] = misfitsIn(indexes);
+    const record = this.#data.version().layout.deploy?.build;
+    const misfit = misfitsIn(indexes.tasks).find((found) =>
+      !found.isUnknownField || !isBackup || (record !== undefined && isNewMisfit(record, found))
+    );
     if (misfit !== undefined) throw new Error(`${misfit.summary} (${misfit.example}): ${misfit.next}`);
   }
 

@@ -1,24 +1,25 @@
-// A build ID comes from a definition's `buildId`, or else from the files that `serve` has loaded. It never comes from
-// the text of functions, which bundlers and runtimes change.
 import { fnv1a } from "../../common/hash.ts";
+import type { Program } from "../program.ts";
 
-const DECLARED = "id ";
-/** Stands for an absent ID in the layout. */
-export const NO_BUILD_ID = "none";
-
-export function declaredBuildId(text: string): string {
-  return DECLARED + fnv1a(text).toString(36);
+/** Identifies the code of a state machine on one node. */
+export interface Build {
+  readonly id: number;
+  /** A hash of its version, names and schemas. It is the same in all bundles of one source, on every runtime. */
+  readonly outline: number;
+  /** Set if the ID comes from a `buildId`. Otherwise two builds with one outline may be bundles of the same code. */
+  readonly isDeclared: boolean;
 }
 
-export function sourceBuildId(hash: number): string {
-  return `source ${hash.toString(36)}`;
-}
-
-export function isDeclared(id: string | undefined): boolean {
-  return id?.startsWith(DECLARED) ?? false;
-}
-
-/** An embedded node may have no ID. It then matches every build that has no declared ID. */
-export function isSameBuild(a: string = NO_BUILD_ID, b: string = NO_BUILD_ID): boolean {
-  return a === b || (a === NO_BUILD_ID && !isDeclared(b)) || (b === NO_BUILD_ID && !isDeclared(a));
+/** `sourceHash` covers the files that the host has loaded. This runs the machine's schemas. */
+export function buildOf(program: Program, sourceHash: number): Build {
+  const { actions, buildId, code, collections, indexes, model } = program;
+  const outline = fnv1a(JSON.stringify([
+    [model.version, model.oldest, model.steps.map(({ id }) => id)],
+    [code.commands, code.queries, actions.names.toSorted(), collections.toSorted()],
+    indexes.map(({ name, splitUnique }) => [name, splitUnique !== undefined]).sort(),
+    program.describeSchemas(),
+  ]));
+  // The outline counts beside a `buildId` too, because a hurried release may not change that.
+  const id = fnv1a(JSON.stringify([outline, buildId ?? [sourceHash, code.source]]));
+  return { id, outline, isDeclared: buildId !== undefined };
 }

@@ -8,9 +8,8 @@ import { isMigration } from "../run/maintenance_updates.ts";
 import { unavailable } from "./data_version.ts";
 import { Call, callOf } from "../run/call.ts";
 import type { Blocker } from "./layout.ts";
-import type { Program } from "../program.ts";
 import { type Refusal, REFUSALS } from "../../store/refusals.ts";
-import { DENO } from "../../protocol/heartbeat.ts";
+import { isRecorded } from "./build_record.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { Rollout } from "./rollout.ts";
 import { unusableBuildFindings } from "./rollout_report.ts";
@@ -26,26 +25,14 @@ const PROBE_INTERVAL_MS = 250;
 /** A peer gets no calls once it has left this many of those requests unanswered. */
 const MAX_UNANSWERED = 4;
 
-type Code = NonNullable<Hello["code"]>;
-type Member = Pick<Hello, "build" | "code">;
-
-function hashesOf({ code, model }: Program): Code {
-  const calls = { commands: code.commands.map(fnv1a), queries: code.queries.map(fnv1a) };
-  const data = [model.version, model.oldest, Object.keys(model.indexes).sort(), model.steps.map(({ id }) => id)];
-  return {
-    shape: fnv1a(JSON.stringify([calls, data])),
-    source: fnv1a(code.source),
-    indexSource: fnv1a(code.indexSource),
-    calls,
-  };
-}
+type Calls = Hello["calls"];
 
 /** @internal */
 export class CallRouting {
   /** Whether `differsFrom` holds for any peer, as of the last heartbeat or review. */
   isMixed = false;
   readonly unbound: UnboundCalls;
-  readonly #code: Code;
+  readonly #calls: NonNullable<Calls>;
   readonly #unanswered = new Map<string, number>();
   #probedAtMs = -Infinity;
 
@@ -55,12 +42,12 @@ export class CallRouting {
     private readonly background: BackgroundWork,
   ) {
     this.unbound = new UnboundCalls(node);
-    this.#code = hashesOf(node.state.program);
+    const { commands, queries } = node.state.program.code;
+    this.#calls = { commands: commands.map(fnv1a), queries: queries.map(fnv1a) };
   }
 
-  heartbeatFields(known: Hello | null): Pick<Hello, "code"> {
-    const { calls: _, ...hashes } = this.#code;
-    return { code: known?.code?.shape === hashes.shape ? hashes : this.#code };
+  heartbeatFields(known: Hello | null): Pick<Hello, "calls"> {
+    return known?.build?.outline === this.node.state.build.outline ? {} : { calls: this.#calls };
   }
 
   heartbeatReceived(peer: string): void {
@@ -81,19 +68,11 @@ export class CallRouting {
   #differsFrom(peer: string): boolean {
     const hello = this.node.membership.heartbeats.of(peer);
     if (hello === null) return false;
-    // A mistake can be in an index function, which `shape` does not cover.
-    const hasMistake = hello.build?.hasMistake || this.rollout.blocker?.kind === "mistake";
-    return hello.code?.shape !== this.#code.shape || hasMistake || hello.build?.wantsLease === true ||
-      this.#compareIndexes(peer) !== 0 ||
-      (hello.build?.id !== this.node.state.program.buildId && this.rollout.builds.hasStepsAhead);
-  }
-
-  /** Ignores a peer on another runtime: Deno and Node.js strip types differently, so their source texts differ. */
-  hasOtherSource(peer: string): boolean {
-    const { options, state: { program } } = this.node;
-    const { build, code, runtime = DENO } = this.node.membership.heartbeats.of(peer) ?? {};
-    return build?.version === program.model.version && runtime === (options.runtime ?? DENO) &&
-      (code?.source !== this.#code.source || code.indexSource !== this.#code.indexSource);
+    const { build: own, dataVersion } = this.node.state;
+    const { id, hasMistake, wantsLease } = hello.build ?? {};
+    const sharesRecord = !dataVersion.isUnrecorded && isRecorded(dataVersion.layout.deploy?.build, id);
+    return (id !== own.id && !sharesRecord) || hasMistake || this.rollout.blocker?.kind === "mistake" || wantsLease ||
+      this.#compareIndexes(peer) !== 0;
   }
 
   /** Returns a positive number if the peer can read more of its indexes than this node, and a negative one if fewer. */
@@ -102,19 +81,19 @@ export class CallRouting {
   }
 
   /** Returns `undefined` if the names are unknown. */
-  #callsOf({ code }: Member): Code["calls"] {
-    return code?.shape === this.#code.shape ? this.#code.calls : code?.calls;
+  #callsOf({ build, calls }: Hello): Calls {
+    return build?.outline === this.node.state.build.outline ? this.#calls : calls;
   }
 
   /** Returns the commands or queries in a call that are not among `calls`; none if `calls` is unknown. */
-  #missing(calls: Code["calls"], call: Call): string[] {
+  #missing(calls: Calls, call: Call): string[] {
     const known = calls?.[call.kind === "query" ? "queries" : "commands"];
     return known === undefined
       ? []
       : call.names.filter((name) => !name.startsWith(".") && !known.includes(fnv1a(name)));
   }
 
-  #has(calls: Code["calls"], call: Call): boolean {
+  #has(calls: Calls, call: Call): boolean {
     return this.#missing(calls, call).length === 0;
   }
 
@@ -126,7 +105,7 @@ export class CallRouting {
   #runsHere(update: Invocation): boolean {
     // A migration that closes the machine does so on every node, so a peer could not run the call either.
     return (this.rollout.blockerFor(update)?.kind ?? "closed") === "closed" &&
-      this.#has(this.#code.calls, callOf(update));
+      this.#has(this.#calls, callOf(update));
   }
 
   /** Returns whether work is waiting that this node can do, and the peer cannot. */
@@ -153,7 +132,7 @@ export class CallRouting {
   peerForQuery(text: string): string | null {
     if (!this.isMixed) return null;
     const call = new Call("query", text);
-    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#code.calls, call);
+    const runsHere = (this.rollout.blocker?.kind ?? "closed") === "closed" && this.#has(this.#calls, call);
     return this.#pick(call, runsHere, () => true);
   }
 
@@ -184,25 +163,23 @@ export class CallRouting {
   }
 
   /**
-   * The better master is a node that can switch the version, then one whose build fits the data, then one that can read
-   * more of its indexes, and then one that has all the other's commands and more. This order does not depend on the
-   * load, so the lease does not move back and forth.
+   * The better master is a node whose build is about to take over, then one whose build fits the data, and then one
+   * that can read more of its indexes. This order does not depend on the load, so the lease does not move back and
+   * forth.
    */
   compareAsMaster(peer: string): number {
     const hello = this.node.membership.heartbeats.of(peer);
     if (hello?.mode !== "master" || !this.#isOtherVoter(peer)) return 0;
-    const { version, isEmpty } = this.node.state.dataVersion;
-    const switches = ({ build }: Member): boolean => build?.wantsLease === true && (isEmpty || build.version > version);
+    const { layout, isEmpty } = this.node.state.dataVersion;
+    const switches = ({ build }: Pick<Hello, "build">): boolean =>
+      build?.wantsLease === true && (isEmpty || !isRecorded(layout.deploy?.build, build.id));
     const own = this.rollout.heartbeatFields();
     if (switches(hello) || switches(own)) return Number(switches(hello)) - Number(switches(own));
     const fits = this.rollout.builds.fitsData(own);
     if (!fits || !this.rollout.builds.fitsData(hello)) {
       return Number(this.rollout.builds.fitsData(hello)) - Number(fits);
     }
-    if (this.#compareIndexes(peer) !== 0) return this.#compareIndexes(peer);
-    const ours = new Set(this.#code.calls?.commands);
-    const theirs = new Set(this.#callsOf(hello)?.commands ?? ours);
-    return Number(theirs.isSupersetOf(ours)) - Number(ours.isSupersetOf(theirs));
+    return this.#compareIndexes(peer);
   }
 
   /**
@@ -227,7 +204,7 @@ export class CallRouting {
     const { name: self, peers } = this.node;
     const { isUninformed } = this.rollout.builds;
     if (!isUninformed && !this.isMixed) return null;
-    const missing = this.#missing(this.#code.calls, call);
+    const missing = this.#missing(this.#calls, call);
     const isDeployed = (name: string): boolean =>
       peers.some((peer) =>
         this.differsFrom(peer) &&

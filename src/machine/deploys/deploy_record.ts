@@ -1,9 +1,9 @@
 // Maintains the `DeployRecord` in the layout.
-import type { DataModel, DeployRecord, Keys, Program } from "../program.ts";
+import type { BuildRecord, DataModel, DeployRecord, Keys, KnownMisfit, Program } from "../program.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine_keys.ts";
-import { formatLayout, type Layout, NO_LAYOUT, parseLayout, RECORDED_VERSIONS, versionIn } from "./layout.ts";
+import { formatLayout, type Layout, parseLayout, RECORDED_VERSIONS, versionIn } from "./layout.ts";
 import { fnv1a } from "../../common/hash.ts";
-import { isSameBuild, NO_BUILD_ID } from "./build_id.ts";
+import { withMisfits } from "./build_record.ts";
 import { firstKnownRevision, rowIn } from "../timers/timer_versions.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 
@@ -13,9 +13,7 @@ function stepsHash({ steps }: DataModel, version: number): number {
 
 function amend(keys: Keys, change: DeployRecord): void {
   const layout = parseLayout(keys.peek(LAYOUT_KEY));
-  if (layout === NO_LAYOUT) return;
-  const deploy = { ...layout.deploy, ...change, ...(layout.steps.length === 0 && { buildId: undefined }) };
-  keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy }));
+  keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy: { ...layout.deploy, ...change } }));
 }
 
 /** Makes the library state the version of each timer from this switch on, because `calls` may be corrected later. */
@@ -31,9 +29,9 @@ function startTimerVersions(keys: Keys, from: number | null, version: number): v
   keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy }));
 }
 
-/** Runs the next page of a migration, and records the build if that has switched the version. */
+/** Runs the next page of a migration, and switches the version first if need be. */
 export function migrate(keys: Keys, _version: number, _now: number, program: Program, place: CommandPlace): void {
-  const { model, buildId = NO_BUILD_ID, calls } = program;
+  const { model, calls } = program;
   const from = versionIn(keys.peek(MACHINE_PREFIX));
   const { oldest, version } = model;
   if (from !== version) startTimerVersions(keys, from, version);
@@ -48,20 +46,30 @@ export function migrate(keys: Keys, _version: number, _now: number, program: Pro
   amend(keys, {
     ...deploy,
     ...parseLayout(keys.peek(LAYOUT_KEY)).deploy,
-    buildId,
     applied,
     oldestCaller: calls.oldest,
   });
 }
 
-/** Hands the pending steps to another build, or with `null` to any that declares no ID. */
-export function handOver(keys: Keys, buildId: string | null): void {
-  amend(keys, { buildId: buildId ?? NO_BUILD_ID });
+/** Makes a build the one that runs calls. If it has a new version, both take effect together. */
+export function takeOver(
+  keys: Keys,
+  { version, build }: Readonly<{ version: number; build: BuildRecord }>,
+  now: number,
+  program: Program,
+  place: CommandPlace,
+): void {
+  // A fix for a halted migration takes over without a page, so that it serves even if the page fails again.
+  if (versionIn(keys.peek(MACHINE_PREFIX)) !== version) migrate(keys, version, now, program, place);
+  amend(keys, { build });
 }
 
-/** Returns whether a build may run the pending steps, and the calls that convert what they read. */
-export function mayConvert({ deploy }: Layout, buildId: string | undefined): boolean {
-  return deploy?.buildId === undefined || isSameBuild(deploy.buildId, buildId);
+/** Replaces the counted misfits. Unknown fields stay, because replicas do not look for them in what commands write. */
+export function correctMisfits(keys: Keys, found: readonly KnownMisfit[]): void {
+  const record = parseLayout(keys.peek(LAYOUT_KEY)).deploy?.build;
+  if (record === undefined) return;
+  const misfits = record.misfits.filter(({ count }) => count === undefined);
+  amend(keys, { build: withMisfits({ ...record, misfits }, found) });
 }
 
 /**

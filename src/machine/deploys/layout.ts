@@ -31,7 +31,7 @@ export interface Layout {
 /** Why a build cannot run the machine's calls. */
 export interface Blocker {
   /**
-   * Whether the build is `older` or `newer` than the data, has a `mistake`, must leave a migration to an `other`
+   * Whether the build is `older` or `newer` than the data, has a `mistake`, must leave the calls to an `other`
    * build, or a migration has `closed` the machine.
    */
   readonly kind: "older" | "newer" | "mistake" | "other" | "closed";
@@ -50,9 +50,15 @@ export function parseLayout(text: string | null | undefined): Layout {
   const isValid = Array.isArray(steps) &&
     steps.every((step) =>
       typeof step?.target === "string" && Number.isSafeInteger(step.version) && Array.isArray(step.uses ?? [])
-    ) && Array.isArray(deploy?.changedCalls ?? []) && typeof (deploy?.buildId ?? "") === "string";
+    ) && Array.isArray(deploy?.changedCalls ?? []) && (deploy?.build === undefined || isBuildRecord(deploy.build));
   // A backup may have a step that fills the rows of an index. Nodes compute their indexes, so it has no job.
   return isValid ? { steps: steps.filter(({ kind }) => kind !== "index"), ...(deploy && { deploy }) } : NO_LAYOUT;
+}
+
+function isBuildRecord(record: unknown): boolean {
+  const { ids, former, collections, misfits } = Object(record);
+  return [ids, former, collections, misfits].every(Array.isArray) &&
+    misfits.every((misfit: unknown) => typeof Object(misfit).check === "string");
 }
 
 /** Returns the layout row. Its format, which backups share, lists the indexes that have rows. There are none. */

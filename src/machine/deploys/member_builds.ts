@@ -1,40 +1,44 @@
 import type { Hello } from "../../protocol/messages.ts";
-import type { MachineNode } from "../run/runtime_node.ts";
-import { mayConvert } from "./deploy_record.ts";
-import { isDeclared, isSameBuild, NO_BUILD_ID } from "./build_id.ts";
 import { indexRank } from "../indexes/index_health.ts";
-import type { MaintenanceCall } from "../../store/operations.ts";
-import { maintenanceCall } from "../run/maintenance_updates.ts";
+import type { BuildRecord } from "../program.ts";
+import type { MachineNode } from "../run/runtime_node.ts";
+import type { Build } from "./build_id.ts";
+import { isFormer, isRecorded } from "./build_record.ts";
+import { mayRunCalls } from "./data_version.ts";
 
 /** How long after its start a node expects each peer's first heartbeat, in units of `syncIntervalMs`. */
 const FIRST_HEARTBEAT_INTERVALS = 3;
 
-export const SET_BUILD_ID = "set the machine's option buildId to text that changes with the code, such as the commit";
+type Builds = ReadonlyMap<string, Build>;
 
 /**
- * Compares the members' builds, as their heartbeats describe them, with the machine's data.
+ * Compares the members' builds, as their heartbeats describe them, with the machine's data, and decides when this
+ * node's build may take over (C17 in safety.md).
  *
  * @internal
  */
 export class MemberBuilds {
   /** When this node began to run its build. */
   #startedAtMs: number | undefined;
-  /** Whether the data has had this build's version, with no steps left, since the node has started. */
-  #hasBeenDeployed = false;
+  /** Whether the record has named this node's build since the node has started. */
+  #wasRecorded = false;
 
   constructor(private readonly node: MachineNode) {}
 
+  get #record(): BuildRecord | undefined {
+    return this.node.state.dataVersion.layout.deploy?.build;
+  }
+
   /** Call this whenever the state has changed. */
   review(): void {
-    const { blocker, isRestoring } = this.node.state.dataVersion;
     this.#startedAtMs ??= this.node.env.now();
-    this.#hasBeenDeployed ||= blocker === null && !isRestoring && this.node.hasVote && !this.hasStepsAhead;
+    this.#wasRecorded ||= isRecorded(this.#record, this.node.state.build.id);
   }
 
   /** Returns whether a member's build can run calls on the data. */
   fitsData({ build }: Pick<Hello, "build">): boolean {
     const data = this.node.state.dataVersion;
-    return build?.version === data.version && !build.hasMistake && mayConvert(data.layout, build.id);
+    return build?.version === data.version && !build.hasMistake && mayRunCalls(data.layout, build.id);
   }
 
   /** Whether a peer can run calls, with all its indexes. */
@@ -52,71 +56,71 @@ export class MemberBuilds {
       peers.some((peer) => heartbeats.last(peer) === null);
   }
 
-  /** The latest version in this node's build that converts items or calls, or 0. */
-  get lastConversion(): number {
-    const { model, calls } = this.node.state.program;
-    return Math.max(model.steps.at(-1)?.version ?? 0, calls.lastChange);
-  }
-
-  /**
-   * Whether this node has conversions to deploy, and would count any peer with its version as having the same ones.
-   * Those that the restore of an older backup brings back are no deploy.
-   */
-  get lacksBuildId(): boolean {
-    const { options, peers, state, state: { program: { model, buildId } } } = this.node;
-    if (!options.isEmbedded || buildId !== undefined || peers.length === 0 || this.#hasBeenDeployed) return false;
-    // Once a build without an ID has begun the steps, stopping the nodes would only cause an outage.
-    const { version, layout } = state.dataVersion;
-    return this.hasStepsAhead && !(version === model.version && layout.deploy?.buildId === NO_BUILD_ID);
-  }
-
   /** Whether this node's build has conversions, of items or calls, that have yet to take effect on the data. */
   get hasStepsAhead(): boolean {
-    const { layout, version, isEmpty } = this.node.state.dataVersion;
-    return !isEmpty &&
-      (this.lastConversion > version || layout.steps.length > 0);
-  }
-}
-
-// Decides which of the members' builds may migrate the data (C17 in safety.md).
-
-/** The members that have one version, with their build IDs. */
-export class BuildsOfVersion {
-  readonly ids = new Map<string, string | undefined>();
-
-  constructor(private readonly node: MachineNode, version: number) {
-    const { name: self, state: { members, program }, membership: { heartbeats } } = node;
-    for (const name of members.names) {
-      const build = name === self ? { ...program.model, id: program.buildId } : heartbeats.of(name)?.build;
-      if (build?.version === version) this.ids.set(name, build.id);
-    }
+    const { dataVersion: { layout, version, isEmpty }, program: { model, calls } } = this.node.state;
+    const lastConversion = Math.max(model.steps.at(-1)?.version ?? 0, calls.lastChange);
+    return !isEmpty && (lastConversion > version || layout.steps.length > 0);
   }
 
-  hasMajority(id: string | undefined): boolean {
-    return this.node.state.members.hasQuorum((name) => this.ids.has(name) && isSameBuild(this.ids.get(name), id));
+  /** The builds of the members that are up and have this node's version, by their names. */
+  get ofOwnVersion(): Builds {
+    const { name: self, state, membership: { heartbeats } } = this.node;
+    const { version } = state.program.model;
+    return new Map(state.members.names.flatMap((name) => {
+      const build = name === self ? { ...state.build, version } : heartbeats.of(name)?.build;
+      return build?.version === version ? [[name, build] as const] : [];
+    }));
   }
 
-  /** The build IDs that a majority has. They can differ only if some member has no ID (see `isSameBuild`). */
-  get majorityIds(): (string | undefined)[] {
-    return [...this.ids.values()].filter((id) => this.hasMajority(id));
+  /** Whether a majority has one build of this node's version. */
+  get hasMajorityBuild(): boolean {
+    const all = this.ofOwnVersion;
+    return all.values().some(({ id }) => this.#isQuorum(filter(all, (build) => build.id === id)));
   }
 
   /**
-   * Whether each host seems to have a build of its own: all members have the version, none declares an ID, and no ID
-   * has a majority. Any build may then migrate, because the migration could otherwise never run.
+   * Returns the IDs of the builds that may take over now, which include this node's; `null` if it has to wait. Only
+   * members that are ready count, so that every quorum has a node that can run calls.
    */
-  get arePerHost(): boolean {
-    return this.ids.size === this.node.state.members.names.length && !this.ids.values().some(isDeclared) &&
-      this.majorityIds.length === 0;
+  successors(isReady: (name: string) => boolean): number[] | null {
+    const own = this.node.state.build;
+    const ready: Builds = new Map([...this.ofOwnVersion].filter(([name]) => isReady(name)));
+    if (this.#isQuorum(filter(ready, ({ id }) => id === own.id))) return [own.id];
+    if (this.hasMajorityBuild) return null;
+    const alike = filter(ready, ({ outline, isDeclared }) => outline === own.outline && !isDeclared && !own.isDeclared);
+    const sharing = this.#bundlesAmong(alike);
+    if (sharing !== null) return [...new Set(sharing.values().map(({ id }) => id))];
+    return this.#isQuorum(ready) && this.#isLastResort ? [own.id] : null;
+  }
+
+  /** Returns the builds that seem to be bundles of one release, which each host has made for itself. */
+  #bundlesAmong(alike: Builds): Builds | null {
+    // One of them could also be an abandoned canary, which must not convert the data while a member may still get a fix.
+    if (this.hasStepsAhead) return alike.size === this.node.state.members.names.length ? alike : null;
+    const record = this.#record;
+    const deployed = filter(alike, ({ id }) => !isRecorded(record, id));
+    if (this.#isQuorum(deployed)) return deployed;
+    // The last hosts of a deploy join the majority that has taken over, unless the next deploy has begun.
+    const ids = record?.ids ?? [];
+    const isComplete = ids.length > 1 && ids.every((id) => alike.values().some((build) => build.id === id));
+    return isComplete && !this.#wasRecorded ? alike : null;
+  }
+
+  /** Whether nobody else would run the calls, as when a second deploy has overtaken the first, and a host has died. */
+  get #isLastResort(): boolean {
+    const { build, program, dataVersion: { version, isEmpty } } = this.node.state;
+    const record = this.#record;
+    const isServed = this.ofOwnVersion.values().some(({ id }) => isRecorded(record, id));
+    return !isServed && !this.hasStepsAhead && !isFormer(record, build) &&
+      (isEmpty || version === program.model.version);
+  }
+
+  #isQuorum(builds: Builds): boolean {
+    return this.node.state.members.hasQuorum((name) => builds.has(name));
   }
 }
 
-/** Returns the call with which another build takes over the pending steps, as when a fix is deployed. */
-export function handOverCall(node: MachineNode): MaintenanceCall | null {
-  const { version, isRestoring, layout: { deploy } } = node.state.dataVersion;
-  if (deploy?.buildId === undefined || isRestoring) return null;
-  const builds = new BuildsOfVersion(node, version);
-  if (builds.hasMajority(deploy.buildId)) return null;
-  const { majorityIds, arePerHost } = builds;
-  return majorityIds.length > 0 || arePerHost ? maintenanceCall(".migrate.handOver", majorityIds[0] ?? null) : null;
+function filter(builds: Builds, isKept: (build: Build) => boolean): Builds {
+  return new Map([...builds].filter(([, build]) => isKept(build)));
 }

@@ -1,4 +1,4 @@
-import { migrationCall } from "../run/maintenance_updates.ts";
+import { isMigration, versionOfMigration } from "../run/maintenance_updates.ts";
 import { causeOfCode } from "../../store/refusals.ts";
 import type { CommitResult } from "../../store/operations.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -54,7 +54,8 @@ export class MigrationFailures {
       if (result.kind === "applied") {
         if (this.#failure !== null && isRepair(call)) this.#failure = null;
       } else if (
-        result.kind === "refused" && call.kind === "maintenance" && call.text === migrationCall(model.version).text
+        result.kind === "refused" && call.kind === "maintenance" && isMigration(call) &&
+        versionOfMigration(call) === model.version
       ) {
         const { code, text } = result;
         const known = this.recent;

@@ -1,18 +1,15 @@
-import { SchemaChecks } from "../indexes/schema_checks.ts";
 import { type DataVersion, dueWork } from "./data_version.ts";
-import { BuildsOfVersion, handOverCall, MemberBuilds, SET_BUILD_ID } from "./member_builds.ts";
+import { MemberBuilds } from "./member_builds.ts";
 import type { Hello } from "../../protocol/messages.ts";
-import type { Invocation, MaintenanceCall } from "../../store/operations.ts";
-import { isMigration, migrationCall } from "../run/maintenance_updates.ts";
+import type { CommitResult, Invocation, MaintenanceCall } from "../../store/operations.ts";
+import { isMigration, maintenanceCall, migrationCall } from "../run/maintenance_updates.ts";
 import type { Blocker } from "./layout.ts";
 import type { DataModel } from "../program.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
-import { isSameBuild } from "./build_id.ts";
 import { callOf } from "../run/call.ts";
 import { builtInOf } from "../run/built_ins.ts";
 import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
 import { BuildTrial } from "./build_trial.ts";
-import { collectionFields } from "./lost_collections.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
 const MIGRATING: Blocker = {
@@ -22,23 +19,17 @@ const MIGRATING: Blocker = {
 };
 
 /** It counts as a mistake, so that peers route calls around the node, and do not count it as ready. */
-export const ON_TRIAL: Blocker = {
+const ON_TRIAL: Blocker = {
   kind: "mistake",
   text: "the node's new file is not known to fit the data",
   next: "try again, and see paxos status",
-};
-
-const NO_BUILD_ID: Blocker = {
-  kind: "mistake",
-  text: "its version converts items or calls, and an embedded node has no buildId by default",
-  next: SET_BUILD_ID,
 };
 
 /** The part of a heartbeat's `build` that changes while the node runs. Peers route calls and the lease by it. */
 type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState: IndexState }>;
 
 /**
- * Decides when a machine switches its version and runs its pages, and which calls this node can run.
+ * Decides when this node's build takes over and runs its pages, and which calls this node can run.
  *
  * @internal
  */
@@ -47,9 +38,10 @@ export class Rollout {
   readonly builds: MemberBuilds;
   readonly failures: MigrationFailures;
   readonly trial: BuildTrial;
-  readonly #checks: SchemaChecks;
   /** The data for which the last review has found nothing to do. */
   #settledData: DataVersion | null = null;
+  /** The call that brings the recorded misfits up to date, until some node has done so. */
+  #correction: MaintenanceCall | null = null;
   #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
 
   constructor(protected readonly node: MachineNode) {
@@ -57,7 +49,6 @@ export class Rollout {
     this.builds = new MemberBuilds(node);
     this.failures = new MigrationFailures(node);
     this.trial = new BuildTrial(node, this.builds);
-    this.#checks = new SchemaChecks(node);
   }
 
   /**
@@ -80,13 +71,11 @@ export class Rollout {
 
   /** Why this node holds back a build that could use the data, now or after a switch; `null` if it does not. */
   get safeguard(): Blocker | null {
-    if (this.isSettled) return null;
-    const { state } = this.node;
-    if (this.builds.lacksBuildId) {
-      const { blocker, isRestoring } = state.dataVersion;
-      if (!isRestoring && blocker?.kind !== "older" && blocker?.kind !== "mistake") return NO_BUILD_ID;
-    }
-    return this.trial.holdsCalls ? ON_TRIAL : null;
+    if (this.isSettled || !this.trial.holdsCalls) return null;
+    const { objection } = this.trial;
+    if (objection === null) return ON_TRIAL;
+    const text = `the node's new file does not fit the data, because ${objection.summary}`;
+    return { kind: "mistake", text, next: "see paxos status, and correct the file or go back to the old one" };
   }
 
   /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */
@@ -96,19 +85,8 @@ export class Rollout {
       (indexState === "failed" && (this.builds.hasServingPeer || this.builds.isUninformed));
   }
 
-  heartbeatFields(known: Hello | null = null): Pick<Hello, "build"> {
-    const { buildId: id } = this.node.state.program;
-    return {
-      build: {
-        version: this.#model.version,
-        ...(id && { id }),
-        lastConversion: this.builds.lastConversion,
-        ...collectionFields(this.node, known),
-        ...(this.#checks.hash !== undefined && { schemas: this.#checks.hash }),
-        ...this.trial.heartbeatFields(),
-        ...this.#status,
-      },
-    };
+  heartbeatFields(): Pick<Hello, "build"> {
+    return { build: { ...this.node.state.build, version: this.#model.version, ...this.#status } };
   }
 
   get #status(): BuildStatus {
@@ -119,8 +97,7 @@ export class Rollout {
 
   /** Call this after each heartbeat. Returns whether it may be the last one that a step of a deploy was waiting for. */
   heartbeatReceived(): boolean {
-    this.#checks.review(this.isSettled);
-    return !this.isSettled && (this.work === "switch" || this.trial.isPending || handOverCall(this.node) !== null);
+    return !this.isSettled && this.trial.isPending;
   }
 
   /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
@@ -129,9 +106,8 @@ export class Rollout {
     this.builds.review();
     this.indexes.review();
     this.trial.review();
-    const serves = hasVote && !this.trial.isPending && data.blocker === null && this.indexes.indexState === "ready";
+    const serves = hasVote && data.blocker === null && this.indexes.indexState === "ready";
     this.#settledData = serves && !data.isRestoring && dueWork(data) === null ? data : null;
-    this.#checks.review(this.isSettled);
     const known = this.#announced;
     const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
     const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
@@ -140,52 +116,58 @@ export class Rollout {
     return hasMistake !== known.hasMistake;
   }
 
-  /** The peers that are not known to be ready for this node's version. */
+  /** Call this after each entry. */
+  applied(commits: readonly CommitResult[]): void {
+    if (!this.isSettled) this.failures.applied(commits);
+    if (this.#correction === null) return;
+    const isDone = commits.some(({ operation: { call } }) =>
+      call.kind === "maintenance" && callOf(call).name === ".misfits"
+    );
+    if (isDone || this.trial.isPending) this.#correction = null;
+  }
+
+  /** Call this periodically. */
+  correctRecord(): void {
+    const found = this.trial.takeCorrection();
+    if (found !== null) this.#correction = maintenanceCall(".misfits", found);
+  }
+
+  /** The peers that are not known to be ready for this node's build, or for one that may take over together with it. */
   get unreadyPeers(): readonly string[] {
-    const { name: self, state: { members } } = this.node;
-    return members.names.filter((name) => {
-      if (name === self) return false;
-      const theirs = this.node.membership.heartbeats.of(name)?.build;
-      if (
-        theirs?.version !== this.#model.version || theirs.hasMistake ||
-        this.isOtherBuild(theirs.id, theirs.lastConversion)
-      ) {
-        return true;
-      }
-      // A peer's unreadable index delays the switch only while some peer can still run calls. Once no member serves the
-      // old version, waiting for that index would make all calls unavailable.
-      return indexRank(theirs) < 0 && this.builds.hasServingPeer;
-    });
+    const { peers, state: { build }, membership: { heartbeats } } = this.node;
+    const ids = this.successors ?? [build.id];
+    return peers.filter((peer) => !this.#isReady(peer) || !ids.includes(heartbeats.of(peer)!.build!.id));
   }
 
-  /** Returns whether a peer with this node's version might convert the data differently. */
-  protected isOtherBuild(id: string | undefined, lastConversion = 0): boolean {
-    const { node, node: { state: { program } } } = this;
-    const { version, isEmpty } = node.state.dataVersion;
-    const migrates = this.builds.hasStepsAhead || (!isEmpty && lastConversion > version);
-    return !isSameBuild(id, program.buildId) && migrates &&
-      !new BuildsOfVersion(node, this.#model.version).arePerHost;
+  readonly #isReady = (name: string): boolean => {
+    if (name === this.node.name) return true;
+    const theirs = this.node.membership.heartbeats.of(name)?.build;
+    if (theirs?.version !== this.#model.version || theirs.hasMistake) return false;
+    // A peer's unreadable index delays the switch only while some peer can still run calls. Once no member serves the
+    // old build, waiting for that index would make all calls unavailable.
+    return indexRank(theirs) === 0 || !this.builds.hasServingPeer;
+  };
+
+  protected get successors(): readonly number[] | null {
+    return this.builds.successors(this.#isReady);
   }
 
-  /**
-   * The migration work that is due on this node. A switch waits until a majority is ready for the new version, so that
-   * every quorum has a node that can run calls.
-   */
+  /** The work that is due on this node: the switch to its build, or a page of a migration. */
   get work(): "switch" | "page" | null {
-    const { state, state: { clusterId, members } } = this.node;
+    const { clusterId, dataVersion } = this.node.state;
     if (this.isSettled || clusterId === undefined) return null;
-    const work = dueWork(state.dataVersion);
-    if (work === null || this.safeguard !== null) return null;
-    if (work === "page") return work;
-    if (this.awaitsIndexes) return null;
-    const { unreadyPeers } = this;
-    return members.hasQuorum((name) => !unreadyPeers.includes(name)) ? work : null;
+    const work = dueWork(dataVersion);
+    if (work !== "switch") return work;
+    return this.trial.isUndecided || this.awaitsIndexes || this.successors === null ? null : work;
   }
 
-  /** Returns the update that does `work`; `null` if there is none, or during the pause after a failure. */
+  /** Returns the call that does `work`, or corrects the record; `null` if there is none, or after a failure. */
   next(): MaintenanceCall | null {
-    if (this.work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return null;
-    return migrationCall(this.#model.version);
+    const { work } = this;
+    if (work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return this.#correction;
+    const { version } = this.#model;
+    if (work === "page") return migrationCall(version);
+    return maintenanceCall(".takeOver", { version, build: this.trial.recordFor(this.successors!) });
   }
 
   /** Returns why this node must not run a command or timer now. */

@@ -4,16 +4,14 @@ import { type Diagnostic, diagnostic, type FindingCode, type FindingReport } fro
 import type { StatusResult } from "../../protocol/requests.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { MigrationFailure } from "./migration_failures.ts";
-import { ON_TRIAL, type Rollout } from "./rollout.ts";
+import type { Rollout } from "./rollout.ts";
 import { closesMachine, type PendingStep } from "./layout.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
 import { causeOfCode } from "../../store/refusals.ts";
 import type { Store } from "../../store/store.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
-import type { DataVersion } from "./data_version.ts";
-import { mayConvert } from "./deploy_record.ts";
-import { BuildsOfVersion } from "./member_builds.ts";
+import { isFormer } from "./build_record.ts";
 
 type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
 
@@ -32,15 +30,18 @@ export function machineReport({ state }: MachineNode, rollout: Rollout): Pick<St
       next: isWaiting ? model.version : null,
       lacking: isWaiting ? rollout.unreadyPeers : [],
       file: { ...model, steps: model.steps.map(({ id }) => ({ id })), derived: true },
-      ...(!servesCallers(model.version, data) && { serving: false }),
+      ...(!servesCallers(state) && { serving: false }),
       ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store) }),
     },
   };
 }
 
-/** Returns whether all calls that were written for this version can run. */
-function servesCallers(version: number, { version: current, layout }: DataVersion): boolean {
-  return version <= current && version >= (layout.deploy?.oldestCaller ?? current);
+/** Returns whether all calls that were written for this node's build can run, on this node or another. */
+function servesCallers({ build, program: { model: { version } }, dataVersion }: MachineNode["state"]): boolean {
+  const { version: current, layout: { deploy } } = dataVersion;
+  // The recorded build would refuse a new call, or a new field of an argument.
+  const isAhead = (deploy?.build?.outline ?? build.outline) !== build.outline && !isFormer(deploy!.build, build);
+  return version === current ? !isAhead : version < current && version >= (deploy?.oldestCaller ?? current);
 }
 
 function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationReport {
@@ -67,7 +68,8 @@ function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationRe
  */
 function mayHaveMajority(node: MachineNode, rollout: Rollout, awaited: readonly string[]): boolean {
   const { unreadyPeers } = rollout;
-  return node.state.members.hasQuorum((name) => !unreadyPeers.includes(name) || awaited.includes(name));
+  const isReady = (name: string): boolean => !unreadyPeers.includes(name) || awaited.includes(name);
+  return rollout.work === "switch" || node.state.members.hasQuorum(isReady);
 }
 
 /**
@@ -88,7 +90,7 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
   const { failures: { recent: failure }, work } = rollout;
   const { blocker } = rollout;
   // `trialTroubles` says why.
-  if (blocker === ON_TRIAL) return [];
+  if (rollout.trial.holdsCalls) return [];
   if (blocker?.kind === "mistake") {
     const text = `the file of node ${name} has a mistake: ${blocker.text}`;
     return [diagnostic("migration_mistake", name, text, blocker.next)];
@@ -103,8 +105,10 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
   if (failure !== null && work !== null) return [failureOf(failure, version, work)];
   // `IndexHealth` says why the switch waits.
   if (work === null && indexRank(rollout.indexes) < 0) return [];
-  if (blocker?.kind !== "newer" || state.dataVersion.isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
-  return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];
+  const isNew = blocker?.kind === "newer" || blocker?.kind === "other";
+  if (!isNew || state.dataVersion.isEmpty || !mayHaveMajority(node, rollout, awaited)) return [];
+  const what = blocker.kind === "newer" ? `try version ${version}` : "take over the calls";
+  return [diagnostic("switch_due", name, `node ${name} has yet to ${what}`, "wait a moment")];
 }
 
 function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
@@ -131,21 +135,7 @@ function otherRemedy(error: string): string {
 }
 
 /**
- * Reports the peers whose code has other source text. This is only a notice, because every deploy without a new version
- * causes it, and so can another bundler.
- */
-export function sourceFindings(
-  node: MachineNode,
-  routing: { hasOtherSource(peer: string): boolean },
-): FindingReport<FindingCode>[] {
-  const others = node.peers.filter((peer) => routing.hasOtherSource(peer));
-  if (others.length === 0) return [];
-  const text = `the commands, queries or indexes of node ${node.name} differ from those of ${others.join(", ")}`;
-  return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
-}
-
-/**
- * Reports a build that has another version than the data, or must leave a migration to another one. Every rollout
+ * Reports a build that has another version than the data, or must leave the calls to another one. Every rollout
  * causes that, so it is not a diagnostic.
  */
 export function unusableBuildFindings(
@@ -153,22 +143,20 @@ export function unusableBuildFindings(
   rollout: Rollout,
   awaited: readonly string[],
 ): FindingReport<FindingCode>[] {
-  const { name, peers, state, membership: { heartbeats } } = node;
+  const { name, peers, membership: { heartbeats } } = node;
   const { blocker } = rollout;
   if (blocker === null || blocker.kind === "mistake" || blocker.kind === "closed" || awaited.length > 0) {
     return [];
   }
-  const { version, layout } = state.dataVersion;
   const isNewer = blocker.kind === "newer";
-  const isDue = isNewer && mayHaveMajority(node, rollout, []);
+  const isDue = blocker.kind !== "older" && mayHaveMajority(node, rollout, []);
   if (isDue || !node.hasVote) return [];
   const isServed = peers.some((peer) => {
     const hello = heartbeats.of(peer);
-    return hello !== null && !hello.build?.hasMistake && mayConvert(layout, hello.build?.id) &&
-      hello.build?.version === version;
+    return hello !== null && rollout.builds.fitsData(hello);
   });
   const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
-  const conflict = isServed || blocker.kind === "older" ? null : buildConflict(node, rollout);
+  const conflict = isServed || blocker.kind === "older" ? null : buildConflict(rollout);
   return [{
     code: isServed ? `${blocker.kind}_file` : "no_usable_file",
     text: `node ${name} ${what}: ${blocker.text}`,
@@ -176,10 +164,9 @@ export function unusableBuildFindings(
   }];
 }
 
-/** Returns the remedy if members with this node's version have different builds, none of which may migrate. */
-function buildConflict(node: MachineNode, rollout: Rollout): string | null {
-  if (!rollout.builds.hasStepsAhead) return null;
-  const { ids, majorityIds, arePerHost } = new BuildsOfVersion(node, node.state.program.model.version);
-  if (majorityIds.length > 0 || arePerHost || new Set(ids.values()).size < 2) return null;
-  return `deploy one build to a majority, because nodes ${[...ids.keys()].join(", ")} have different ones`;
+/** Returns the remedy if members with this node's version have different builds, none of which may take over. */
+function buildConflict({ builds }: Rollout): string | null {
+  const all = builds.ofOwnVersion;
+  if (builds.hasMajorityBuild || new Set(all.values().map(({ id }) => id)).size < 2) return null;
+  return `deploy one build to a majority, because nodes ${[...all.keys()].join(", ")} have different ones`;
 }

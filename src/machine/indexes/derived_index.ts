@@ -11,13 +11,13 @@ import type { Row } from "../../store/steps.ts";
 import type { Table } from "../../store/rows/table.ts";
 import type { IndexFunction, Keys } from "../program.ts";
 import { type IndexEntries, type IndexEntry, IndexLayer, IndexOverlay } from "./layers.ts";
+import type { Misfit } from "../define/misfits.ts";
+import { MAX_MISFITS, MisfitCounts } from "./misfits.ts";
 import { heapBytes } from "../../store/sizes.ts";
 
 /** What an entry or an error takes in the heap, besides its text. */
 const ENTRY_BYTES = 60;
 const MAX_ERROR_LENGTH = 300;
-/** A check pauses at this many misfits, because a schema takes far longer to reject an item than to accept one. */
-export const MAX_MISFITS = 100;
 
 /** An item whose entry must be computed. It has no row if it was deleted. */
 export interface DueItem {
@@ -25,6 +25,7 @@ export interface DueItem {
   readonly row: Row | undefined;
   entry?: IndexEntry;
   error?: string;
+  misfits?: readonly Misfit[];
 }
 
 export interface IndexFailure {
@@ -52,8 +53,8 @@ export class DerivedIndex {
   isComputing = false;
   /** Set if the marked items have exceeded a time limit. Scans then leave them to the slices. */
   isLagging = false;
-  /** Whether a check has left an item to its proposer since it last began. */
-  hasSkippedItems = false;
+  /** What a check has found. An item on which its function fails in another way has an error instead. */
+  readonly misfits = new MisfitCounts();
   /** Set if the index is unique. */
   duplicates: Duplicates | undefined;
   #entries = new IndexLayer();
@@ -110,7 +111,7 @@ export class DerivedIndex {
 
   /** Begins to visit all items. */
   recompute(): void {
-    this.#isPaused = this.hasSkippedItems = false;
+    this.#isPaused = false;
     this.#cursor = this.definition.prefix;
     this.#endPopulatingIfDone();
   }
@@ -118,7 +119,7 @@ export class DerivedIndex {
   /** Discards the entries, and does nothing until the next `recompute`. */
   stop(reason: IndexFailure): void {
     this.halt = reason;
-    this.mayBeRepaired = this.isLagging = this.hasSkippedItems = false;
+    this.mayBeRepaired = this.isLagging = false;
     this.bytes = 0;
     this.#isPaused = true;
     this.#cursor = this.definition.prefix;
@@ -127,13 +128,14 @@ export class DerivedIndex {
     this.#recent = null;
     this.#marked.clear();
     this.#errors.clear();
+    this.misfits.kinds.clear();
   }
 
   /** `isChecked` is set if the writer has checked the item against the same schemas. */
   mark(key: string, isChecked = false): void {
     if (key === this.halt?.key) this.mayBeRepaired = true;
     if (this.#cursor !== null && !isBefore(key, this.#cursor)) return;
-    if (isChecked && this.isCheck && !this.#errors.has(key)) return void (this.hasSkippedItems = true);
+    if (isChecked && this.isCheck && !this.#errors.has(key) && !this.misfits.has(key)) return;
     this.#marked.add(key);
     this.#recent?.mark(key);
     // The item's error is about its old shape. Clear it now, because the migration may end before the next slice.
@@ -177,17 +179,21 @@ export class DerivedIndex {
       try {
         item.entry = item.row === undefined ? null : entryOf(item.key, item.row[1]);
       } catch (error) {
-        item.error = describeThrown(error).slice(0, MAX_ERROR_LENGTH).toWellFormed();
-        item.entry = false;
+        const { misfits } = Object(error);
+        if (this.isCheck && misfits) item.misfits = misfits;
+        else item.error = describeThrown(error).slice(0, MAX_ERROR_LENGTH).toWellFormed();
+        item.entry = item.misfits ? null : false;
       }
     }
   }
 
   /** Stores the computed entries. Call it before the store changes again. Returns the entries that came or went. */
   commit(items: readonly DueItem[]): readonly string[] {
-    for (const { key, row, entry, error } of items) {
+    let mustRecount = false;
+    for (const { key, row, entry, error, misfits } of items) {
       if (entry === undefined) break;
-      // A check has entries only for its misfits, so it can usually save the lookup.
+      if (this.isCheck && this.misfits.set(key, misfits)) mustRecount = true;
+      // A check has entries only for its errors, so it can usually save the lookup.
       const isAbsent = entry === null && this.isCheck && this.#entries.failures === 0;
       const old = isAbsent ? null : this.#entries.put(row?.[0] ?? key, entry);
       this.bytes += bytesOf(entry) - bytesOf(old);
@@ -199,6 +205,7 @@ export class DerivedIndex {
       if (this.#cursor === null) this.#noteChange(old, entry);
       if (this.#marked.size === 0 || !this.#marked.delete(key)) this.#cursor = `${key}\0`;
     }
+    if (mustRecount) this.recompute();
     this.#endPopulatingIfDone();
     this.#recent = null;
     this.#followProbe();
@@ -241,8 +248,8 @@ function bytesOf(text: IndexEntry): number {
 }
 
 /**
- * Tracks the keys of a unique index that several items have. `set` refuses such an item, but a node with another build,
- * a migration, a repair or a restore can store one.
+ * Tracks the keys of a unique index that several items have. `set` refuses such an item, but an index may become unique later,
+ * or a restore may bring one.
  */
 export class Duplicates {
   readonly #keys = new Set<string>();

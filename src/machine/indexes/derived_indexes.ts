@@ -7,7 +7,8 @@ import type { DataVersion } from "../deploys/data_version.ts";
 import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../deploys/layout.ts";
 import type { IndexFunction, IndexOutage, Program } from "../program.ts";
 import { ALL_KEYS, type IndexEntries, type IndexSource, itemKeyOf, keysOf } from "./layers.ts";
-import { DerivedIndex, MAX_MISFITS } from "./derived_index.ts";
+import { MAX_MISFITS } from "./misfits.ts";
+import { DerivedIndex } from "./derived_index.ts";
 
 /** A scan waits if more items are marked, as on a node that has just caught up. No command writes this many. */
 const MAX_BACKLOG = 100_000;
@@ -19,8 +20,8 @@ const MAX_BACKLOG = 100_000;
  * @internal
  */
 export class DerivedIndexes implements IndexSource {
-  /** Whether the checks may skip written items. `SchemaChecks` sets it. */
-  trustsWrites = false;
+  /** Whether the checks may skip written items, because only this node's build has written them, with `set`. */
+  #trustsWrites = false;
   #tasks: readonly DerivedIndex[] = [];
   #all: readonly DerivedIndex[] = [];
   /** What the indexes were last brought in line with. */
@@ -35,10 +36,6 @@ export class DerivedIndexes implements IndexSource {
   /** The indexes, without the checks. The list is empty while this node's build cannot use the data. */
   get all(): readonly DerivedIndex[] {
     return this.tasks.length === 0 ? this.tasks : this.#all;
-  }
-
-  get checks(): readonly DerivedIndex[] {
-    return this.tasks.filter(({ isCheck }) => isCheck);
   }
 
   /** The indexes and the checks of schemas. */
@@ -92,10 +89,10 @@ export class DerivedIndexes implements IndexSource {
 
   readonly #mark = ([key]: Row): void => {
     // A restore or a migration begins with one of these rows, and writes items without `set`.
-    if (key === MACHINE_PREFIX || key === LAYOUT_KEY) this.trustsWrites = false;
+    if (key === MACHINE_PREFIX || key === LAYOUT_KEY) this.#trustsWrites = false;
     for (const index of this.#tasks) {
       const item = itemKeyOf(index.definition, key);
-      if (item !== null) index.mark(item, this.trustsWrites);
+      if (item !== null) index.mark(item, this.#trustsWrites);
     }
   };
 
@@ -105,7 +102,7 @@ export class DerivedIndexes implements IndexSource {
     const data = this.dataVersion();
     const seen = this.#seen;
     if (contents === seen?.contents && data === seen.data) return;
-    this.trustsWrites = false;
+    this.#trustsWrites = false;
     const steps = this.#stepsAhead(data);
     const conversions = steps?.filter(({ kind }) => kind === "each") ?? [];
     const isProgress = contents === seen?.contents && this.#tasks.length > 0 &&
@@ -122,6 +119,7 @@ export class DerivedIndexes implements IndexSource {
       index.convertedBy = conversions.findLast(({ target }) => target === collection)?.version;
     }
     contents.rowListeners.add(this.#mark);
+    this.#trustsWrites = data.isOwn && steps?.length === 0;
     this.#seen = { contents, data, conversions };
   }
 
@@ -165,69 +163,4 @@ function isBehind({ isPopulating, isLagging, backlog }: DerivedIndex): boolean {
 /** Returns whether a step is the remainder of an `old` one after zero or more pages. */
 function continues({ id, after = "", last }: PendingStep, old: PendingStep): boolean {
   return id === old.id && last === (old.last ?? last) && !isBefore(after, old.after ?? "");
-}
-
-// Sums up the stored items that a node's build would not have written.
-
-/** The items that do not fit one collection's schemas, or one unique index. */
-export interface Misfits {
-  /** That of the `IndexFunction`. */
-  readonly name: string;
-  /** How many items fail a schema, or how many keys of an index are shared. It is at most `MAX_MISFITS`. */
-  readonly count: number;
-  readonly summary: string;
-  /** It has the keys of items, so only an operator may see it. */
-  readonly example: string;
-  readonly next: string;
-}
-
-const REPAIR = "with a command or `paxos kv put|del --repair KEY`";
-
-/** Leaves out the collections that a step such as `walk` has yet to give their new shape. */
-export function misfitsIn({ all, checks }: DerivedIndexes): Misfits[] {
-  return [
-    ...checks.flatMap((check) => schemaMisfits(check).map((found) => blameConversion(check, found))),
-    ...all.flatMap((index) => duplicatesIn(index).map((found) => blameConversion(index, found))),
-  ];
-}
-
-/** The usual advice could lead to deleting items that are right as they are stored. */
-function blameConversion({ convertedBy: version }: DerivedIndex, found: Misfits): Misfits {
-  if (version === undefined) return found;
-  return {
-    ...found,
-    summary: `after the conversion to version ${version}, ${found.summary}`,
-    next: `correct the data step of version ${version}, or of an earlier pending one; ` +
-      `only if \`paxos kv get KEY\` shows that an item itself is wrong, change it ${REPAIR}`,
-  };
-}
-
-function schemaMisfits({ definition: { name }, failure, failedItems, halt }: DerivedIndex): Misfits[] {
-  if (failure === null) return [];
-  const count = halt === null ? Math.min(failedItems, MAX_MISFITS) : MAX_MISFITS;
-  const items = halt !== null || count === 1 ? "an item" : `${atLeast(count)} items`;
-  return [{
-    name,
-    count,
-    summary: `the schema of ${name.split(".")[0]} rejects ${items}`,
-    example: `${failure.key}: ${failure.error}`,
-    next: "if a field was renamed or has changed, add a version whose data converts the items; if it is new, you can " +
-      `instead make it optional; if you have removed an allowed value, allow it again, or change the items ${REPAIR}`,
-  }];
-}
-
-function duplicatesIn({ definition: { name }, duplicates, awaitsMigration }: DerivedIndex): Misfits[] {
-  if (!duplicates?.size || awaitsMigration) return [];
-  const count = Math.min(duplicates.size, MAX_MISFITS);
-  return [{
-    name,
-    count,
-    summary: `the unique index ${name} has duplicates for ${count === 1 ? "one key" : `${atLeast(count)} keys`}`,
-    example: duplicates.example.join(" and "),
-    next: `change or delete the duplicates ${REPAIR}`,
-  }];
-}
-
-function atLeast(count: number): string {
-  return count === MAX_MISFITS ? `${count} or more` : String(count);
 }

@@ -133,9 +133,7 @@ export class BackgroundWork {
 
   *#work(now: number): Iterable<SingleCall> {
     if (!this.#mayRun) return;
-    const pages = [this.maintenance.nextExpiry(now), this.maintenance.nextOfDeploy(this.rollout)].filter((
-      page,
-    ) => page !== null);
+    const pages = [this.maintenance.nextExpiry(now), this.rollout.next()].filter((page) => page !== null);
     if (this.#pageGoesFirst) yield* pages;
     if (this.#runsTimers) {
       const maintenance = this.maintenance.next();

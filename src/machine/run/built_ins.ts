@@ -4,7 +4,7 @@ import { setRecurrences } from "../timers/recurrences.ts";
 import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/timer_calls.ts";
 import type { Rows, Workspace } from "./workspace.ts";
 import { expireAnswers } from "./commands/kept_answers.ts";
-import { handOver, migrate } from "../deploys/deploy_record.ts";
+import { correctMisfits, migrate, takeOver } from "../deploys/deploy_record.ts";
 import {
   actionsDue,
   finishActions,
@@ -53,10 +53,6 @@ export interface BuiltIn {
   readonly inMigration?: "runs" | "if halted";
   /** Set if the call is meant to use the node's spare time, so that it is not reported for keeping the node busy. */
   readonly usesSpareTime?: true;
-  /**
-   * Set if this node's build may be unable to run calls after this one, so that no update may follow it in its entry.
-   */
-  readonly endsEntry?: true;
   /** Set if the call adds many timers that are due at once, so that the next entry must have space for them. */
   readonly addsDueTimers?: true;
   /** Set if the call runs the user's code for the `name` in its argument. It is then timed and suspended per name. */
@@ -96,7 +92,8 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
     addsDueTimers: true,
   }],
   [".migrate", { ...MAINTENANCE, run: migrate, usesSpareTime: true }],
-  [".migrate.handOver", { ...MAINTENANCE, run: handOver, endsEntry: true }],
+  [".takeOver", { ...MAINTENANCE, run: takeOver, usesSpareTime: true }],
+  [".misfits", { ...MAINTENANCE, run: correctMisfits }],
   [".recurring", { ...MAINTENANCE, run: setRecurrences }],
   [".idempotency.expire", { ...MAINTENANCE, run: expireAnswers }],
 ]);

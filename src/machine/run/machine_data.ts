@@ -1,3 +1,4 @@
+import type { Build } from "../deploys/build_id.ts";
 import { RefusalError, REFUSALS } from "../../store/refusals.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import type { Store } from "../../store/store.ts";
@@ -15,9 +16,14 @@ export class MachineData {
   readonly version: () => DataVersion;
   readonly indexes: DerivedIndexes;
 
-  /** `firstVersion` returns the version of data that has no header yet. */
-  constructor(readonly store: Store, readonly program: Program, private readonly firstVersion: () => number) {
-    this.version = dataVersionReader(store, firstVersion, program);
+  /** `firstVersion` returns the version of data that has no header yet. Only a node has a `build`. */
+  constructor(
+    readonly store: Store,
+    readonly program: Program,
+    private readonly firstVersion: () => number,
+    build: Build | null = null,
+  ) {
+    this.version = dataVersionReader(store, firstVersion, program, build);
     this.indexes = new DerivedIndexes(store, program, this.version);
   }
 

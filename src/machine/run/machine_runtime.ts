@@ -9,7 +9,7 @@ import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "./commands/entry_run.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { CommandCall, CommitResult, OperationResult, Update } from "../../store/operations.ts";
-import { DENO, type Hello } from "../../protocol/heartbeat.ts";
+import { type Hello } from "../../protocol/heartbeat.ts";
 import { Speculation } from "./commands/speculation.ts";
 import { Rollout } from "../deploys/rollout.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -18,7 +18,7 @@ import { callOf } from "./call.ts";
 import { MachineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
-import { TrialLog } from "../deploys/build_trial.ts";
+import { TrialLog } from "../deploys/trial_report.ts";
 import { isMigration } from "./maintenance_updates.ts";
 
 export type { Selection };
@@ -87,6 +87,7 @@ export class MachineRuntime {
 
   /** Runs the selected calls and those that are due, and returns this node's own entry with its operations. */
   complete(entry: Entry, selection: Selection): Entry {
+    if (this.rollout.work === "switch" && this.rollout.trial.hasBacklog) this.#indexer.run();
     return this.#runner.complete(entry, selection, this.#source);
   }
 
@@ -97,7 +98,7 @@ export class MachineRuntime {
     this.scheduler.counts.applied(commits);
     this.#runner.applied(entry, results);
     this.#indexer.applied(commits);
-    if (!this.rollout.isSettled) this.rollout.failures.applied(commits);
+    this.rollout.applied(commits);
     this.#maintenance.applied(commits);
     this.background.applied(entry, commits);
   }
@@ -136,7 +137,7 @@ export class MachineRuntime {
     if (name === "sync") {
       this.node.replication.time.checkLead();
       this.timerAudit.advance(this.routing.isMixed);
-      this.rollout.trial.announce();
+      this.rollout.correctRecord();
       this.#trialLog.review();
     }
     if (name === "reservation") reservation.expire();
@@ -150,13 +151,12 @@ export class MachineRuntime {
 
   /** Returns the runtime's fields of a heartbeat to a peer. `known` is the last heartbeat from that peer. */
   heartbeatFields(known: Hello | null): Partial<Hello> {
-    const { options: { runtime = DENO }, state: { program: { name, idempotencyTtlMs } } } = this.node;
+    const { name, idempotencyTtlMs } = this.node.state.program;
     return {
       machine: name,
       idempotencyTtlMs,
-      ...(runtime !== DENO && { runtime }),
       ...this.#maintenance.heartbeatFields(),
-      ...this.rollout.heartbeatFields(known),
+      ...this.rollout.heartbeatFields(),
       ...this.routing.heartbeatFields(known),
     };
   }

@@ -1,3 +1,4 @@
+import { type Build, buildOf } from "../deploys/build_id.ts";
 import { ChainState } from "../../store/chain_state.ts";
 import type { Entry } from "../../store/entry.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
@@ -31,15 +32,18 @@ export class MachineState extends ChainState {
   stepStatus: StepStatus = undefined;
   /** `null` without a state machine. */
   readonly data: MachineData | null = null;
+  /** Only a node with a machine has one. Any other state runs calls whichever build the data records. */
+  readonly build: Build | null = null;
   /** Stays set if an entry is interrupted, so that a program cannot read half of it before the host notices. */
   #isApplying = false;
 
-  constructor(members: Members, machine?: Replicable, maxSessions?: number) {
+  constructor(members: Members, machine?: Replicable, maxSessions?: number, sourceHash?: number) {
     super(members, maxSessions);
     if (machine === undefined) return;
     const program = checkedProgramOf(machine);
     this.runs = { name: program.name, version: 1 };
-    this.data = new MachineData(this.store, program, () => this.runs!.version);
+    if (sourceHash !== undefined) this.build = buildOf(program, sourceHash);
+    this.data = new MachineData(this.store, program, () => this.runs!.version, this.build);
     program.readAtNode = (key) => {
       if (this.#isApplying || this.stepStatus === "interrupted") throw new Error(INTERRUPTED_STEP);
       if (isQuery(key)) return this.query(new Call("query", key));

@@ -8,8 +8,6 @@ import { isMigration } from "./maintenance_updates.ts";
 import type { CommitResult, MaintenanceCall } from "../../store/operations.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { MachineNode } from "./runtime_node.ts";
-import type { Rollout } from "../deploys/rollout.ts";
-import { handOverCall } from "../deploys/member_builds.ts";
 
 /** The pause after maintenance was refused, so that a persistent failure does not fill the chain with retries. */
 const RETRY_MS = 5000;
@@ -73,12 +71,6 @@ export class Maintenance {
     const update = expiryCall(store.rows, now - delayMs);
     if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
     return update;
-  }
-
-  /** Returns the next call of a deploy: a hand-over, or a page of a migration. */
-  nextOfDeploy(rollout: Rollout): MaintenanceCall | null {
-    if (this.node.env.now() < this.#retryAtMs) return rollout.next();
-    return handOverCall(this.node) ?? rollout.next();
   }
 
   /**

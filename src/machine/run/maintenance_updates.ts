@@ -1,12 +1,14 @@
 // Maintenance is work on a machine's rows that the nodes propose by themselves, such as a migration's page. No client
 // sends it, and unlike a timer it has no row.
+import type { BuildRecord, KnownMisfit } from "../program.ts";
 import type { Invocation, MaintenanceCall } from "../../store/operations.ts";
 import type { Periods } from "../program.ts";
 import { callOf } from "./call.ts";
 
 type Maintenance =
   | readonly [name: ".migrate", version: number]
-  | readonly [name: ".migrate.handOver", buildId: string | null]
+  | readonly [name: ".takeOver", successor: Readonly<{ version: number; build: BuildRecord }>]
+  | readonly [name: ".misfits", found: readonly KnownMisfit[]]
   | readonly [name: ".recurring", periods: Periods]
   | readonly [name: ".idempotency.expire", none: null];
 
@@ -19,6 +21,13 @@ export function migrationCall(version: number): MaintenanceCall {
   return maintenanceCall(".migrate", version);
 }
 
+/** Returns whether a call is a switch or a page. */
 export function isMigration(call: Invocation): boolean {
-  return call.kind === "maintenance" && callOf(call).name === ".migrate";
+  return call.kind === "maintenance" && (callOf(call).name === ".migrate" || callOf(call).name === ".takeOver");
+}
+
+/** Returns the version of the build that has proposed a switch or a page. */
+export function versionOfMigration(call: MaintenanceCall): unknown {
+  const { argument } = callOf(call);
+  return Object(argument).version ?? argument;
 }

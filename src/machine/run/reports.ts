@@ -10,13 +10,13 @@ import type { MachineNode } from "./runtime_node.ts";
 import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "../../store/growth_by_token.ts";
 import { OVERLONG_ADVICE } from "../../store/refusals.ts";
-import { machineReport, rolloutTroubles, sourceFindings, unusableBuildFindings } from "../deploys/rollout_report.ts";
+import { machineReport, rolloutTroubles, unusableBuildFindings } from "../deploys/rollout_report.ts";
 import { TIMERS } from "../program.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
 import type { TimerAudit } from "../timers/timer_audit.ts";
-import { buildFindings, buildIdFindings, editFindings } from "../deploys/deploy_findings.ts";
+import { buildFindings, editFindings } from "../deploys/deploy_findings.ts";
 import { lostCollectionFindings } from "../deploys/lost_collections.ts";
-import { otherSchemaFindings, trialTroubles } from "../deploys/build_trial.ts";
+import { trialTroubles } from "../deploys/trial_report.ts";
 
 /** Maximum number of suspended calls in a status, which must fit in a datagram. */
 const MAX_SUSPENDED = 8;
@@ -39,11 +39,10 @@ export class MachineReports {
   constructor(private readonly node: MachineNode, private readonly parts: ReportedParts) {}
 
   findings(awaited: readonly string[]): FindingReport<FindingCode>[] {
-    const { node, parts: { background, rollout, routing, scheduler, timeLimit, timerAudit } } = this;
+    const { node, parts: { background, rollout, scheduler, timeLimit, timerAudit } } = this;
     return [
       ...scheduler.usage.findings,
       ...unusableBuildFindings(node, rollout, awaited),
-      ...sourceFindings(node, routing),
       ...buildFindings(node, rollout),
       ...editFindings(node),
       ...timerAudit.findings((name) => background.waiting.get(name) === "missing"),
@@ -57,15 +56,9 @@ export class MachineReports {
   }
 
   /** See `StatusResult.notices`. */
-  notices(awaited: readonly string[]): FindingReport<FindingCode>[] {
-    const { node, parts: { rollout, routing, timerAudit } } = this;
-    return [
-      ...buildIdFindings(node, rollout),
-      ...timerAudit.notices,
-      ...routing.unbound.findings,
-      ...rollout.trial.holdsCalls ? [] : lostCollectionFindings(node, awaited),
-      ...otherSchemaFindings(node, rollout.trial),
-    ];
+  notices(): FindingReport<FindingCode>[] {
+    const { node, parts: { routing, timerAudit } } = this;
+    return [...timerAudit.notices, ...routing.unbound.findings, ...lostCollectionFindings(node)];
   }
 
   status(awaited: readonly string[]): Pick<StatusResult, "machine" | "timers"> & { readonly troubles: Diagnostic[] } {

@@ -1,4 +1,5 @@
 // What the runtime needs of the node that it runs in. The node implements these interfaces, and documents the members.
+import type { Build } from "../deploys/build_id.ts";
 import type { BaseOutbox } from "../../paxos/chain/outbox.ts";
 import type { BaseEnv, BaseSettings } from "../../paxos/chain/ports.ts";
 import type { PaxosInstance } from "../../paxos/instance/instance.ts";
@@ -28,11 +29,11 @@ export type MachineTimer = typeof MACHINE_TIMERS[number];
 /** The options of a node that its runtime uses. */
 export interface RuntimeOptions {
   /**
-   * The JavaScript runtime, which decides how the source text of a function is printed.
+   * A hash of the files from which the host has loaded the state machine.
    *
    * @internal
    */
-  readonly runtime?: string;
+  readonly sourceHash?: number;
   /**
    * Whether callers get the message of a bug in the state machine, which may quote other users' data. For development.
    *
@@ -57,19 +58,6 @@ export interface RuntimeOptions {
    * @internal
    */
   readonly hasHeardOtherProtocol?: () => boolean;
-  /**
-   * Whether the node runs inside an application, whose files the host cannot turn into a build ID.
-   *
-   * @internal
-   */
-  readonly isEmbedded?: boolean;
-  /**
-   * Remembers across restarts which builds of the state machine have been found to fit this node's data. `ownId`
-   * identifies the build that is running.
-   *
-   * @internal
-   */
-  readonly servedBuilds?: { readonly ownId?: string | undefined; readonly hasOwn: boolean; addOwn(): void };
   /**
    * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
    * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
@@ -157,6 +145,7 @@ export type MachineNode = RuntimeNode & {
   readonly state: {
     readonly data: MachineData;
     readonly program: Program;
+    readonly build: Build;
     readonly dataVersion: DataVersion;
     readonly indexes: DerivedIndexes;
   };

@@ -25,9 +25,7 @@ export function respondToQuery(
   }
   if (run.failure === null) return respondValue(node, requester, read, run.text, null, run.ranAt);
   // A peer with other code may be able to answer.
-  const redirect = read === "local"
-    ? null
-    : redirection(node, node.execution.runtime!.routing.peerForQuery(run.call.text));
+  const redirect = redirection(node, node.execution.runtime!.routing.peerForQuery(run.call.text));
   respond(node, requester, redirect ?? failureOf(node, run));
 }
 

@@ -19,7 +19,6 @@ const NOTICES: readonly string[] = [
   "newer_file",
   "older_file",
   "other_file",
-  "other_source",
 ] satisfies FindingCode[];
 
 export interface StatusFinding extends FindingReport {

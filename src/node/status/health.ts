@@ -158,7 +158,7 @@ export class Health {
     );
     const refusals = [...this.node.execution.refusals.list(), ...runtime?.reports.findings(this.#awaitedPeers) ?? []];
     const shortages = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
-    const notices = runtime?.reports.notices(this.#awaitedPeers) ?? [];
+    const notices = runtime?.reports.notices() ?? [];
     return { usage, ...(transfer !== null && { transfer }), ...shortages, ...(notices.length > 0 && { notices }) };
   }
 

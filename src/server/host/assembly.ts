@@ -40,8 +40,6 @@ import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/sizes.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
-import { ServedBuilds } from "./served_builds.ts";
-import { sourceBuildId } from "../../machine/deploys/build_id.ts";
 import { sourceHash } from "./source_hash.ts";
 import process from "node:process";
 
@@ -137,7 +135,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const isLocal = isSingleHost || !isApart;
   const join = options.join || configuration.join;
   const callGuard = createMachine && new (await import("./fatal_calls.ts")).FatalCalls(name, path);
-  const servedBuilds = createMachine && new ServedBuilds(path, options.machine);
+  const sourcePath = options.sourcePath ?? process.argv[1] ?? "";
   // Imported lazily, so that a node without a state machine spends no memory on it.
   const timeLimit = createMachine && await import("../../system/platform/run_within.ts");
   const runtimeWarning = timeLimit?.interruptionWarning();
@@ -154,7 +152,6 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     settings: { ...settings, followersCountVotes: true, keepsLeader: isApart },
     pid: process.pid,
     program: VERSION,
-    runtime: serverPlatform.runtime,
     recalls: true,
     logsChanges: true,
     showsErrors: options.showsErrors === true,
@@ -163,15 +160,10 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     measureSpace: () => gauge.freeSpace(),
     hasMemoryForIndexes: () => gauge.hasMemoryForIndexes(),
     hasHeardOtherProtocol: () => withOtherProtocol.size > 0,
-    isEmbedded: options.isEmbedded === true,
     ...(callGuard && { callGuard }),
-    ...(servedBuilds && { servedBuilds }),
-    ...(timeLimit && { createMachine, runWithin: timeLimit.runWithin }),
+    ...(timeLimit && { createMachine, sourceHash: sourceHash(sourcePath), runWithin: timeLimit.runWithin }),
   });
   const { program } = node.state;
-  if (program !== null && options.sourcePath !== undefined) {
-    program.buildId ??= sourceBuildId(sourceHash(options.sourcePath));
-  }
   if (program !== null) {
     // A client can send the same command to every node, so ending the process would end the cluster.
     program.onLateUse = (error) => {
@@ -188,8 +180,6 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const store = openStateStore(options.stateDir, owner, options.machine);
   const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
   if (options.project !== undefined) claimState(path, options.project);
-  const sourcePath = options.sourcePath ?? process.argv[1] ?? "";
-  servedBuilds?.open(program, sourcePath);
   const large = largeStoreOf(path);
   if (large !== null) {
     log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });

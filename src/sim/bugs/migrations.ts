@@ -63,8 +63,9 @@ class IgnoresNewerData extends Rollout {
 }
 
 class IgnoresBuildIds extends Rollout {
-  protected override isOtherBuild(): boolean {
-    return false;
+  protected override get successors(): readonly number[] | null {
+    const { members, build } = this.node.state;
+    return members.hasQuorum((name) => this.builds.ofOwnVersion.has(name)) ? [build.id] : null;
   }
 }
 

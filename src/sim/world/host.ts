@@ -128,8 +128,6 @@ export class Host {
    * @internal
    */
   [BUILD] = 0;
-  /** The builds that have passed their trial here, which a real host keeps in a file. */
-  readonly #servedBuilds = new Set<number>();
   #backlog: Input[] = [];
   /** The messages of a step in which a command was slow. They leave when the node takes its next input. */
   #held: Parameters<Outside["send"]>[] | null = null;
@@ -215,16 +213,11 @@ export class Host {
     const { nodeClass, earlierMachines, sizes, runWithin } = this.options;
     const build = this[BUILD];
     const createMachine = earlierMachines?.[build] ?? this.options.createMachine;
-    const servedBuilds = {
-      ownId: String(build),
-      hasOwn: this.#servedBuilds.has(build),
-      addOwn: () => void this.#servedBuilds.add(build),
-    };
     const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
-      ...(createMachine && { createMachine, servedBuilds }),
+      ...(createMachine && { createMachine, sourceHash: build }),
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents.weight ?? 0) }),
       ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
@@ -329,7 +322,6 @@ export class Host {
     this.disk.durable = null;
     this.disk.beforeRot = null;
     this.segments.wipe();
-    this.#servedBuilds.clear();
     this.refusal = null;
   }
 

@@ -1,7 +1,5 @@
 // Which of several builds with one version converts the data.
 import { each, setTime } from "../../../src/machine/machine.ts";
-import { sourceBuildId } from "../../../src/machine/deploys/build_id.ts";
-import { programOf } from "../../../src/machine/program.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { MODES, NAMES, START_MS } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
@@ -13,15 +11,14 @@ const right = (euros: number) => euros * 100;
 const wrong = (euros: number) => euros * 10;
 const halting = (euros: number) => euros === 10 ? undefined : right(euros);
 
-/** Text is a `buildId`, and a number is the hash that `serve` computes. An embedded node may have neither. */
+const BUILDS = new Map<unknown, ReturnType<typeof wallet2With>>();
+
+/** Text is a `buildId`, and anything else stands for the files of a build without one. */
 function build(id: string | number | undefined, convert: (euros: number) => unknown = right) {
-  const buildId = typeof id === "string" ? id : undefined;
-  return class extends wallet2With({ data: each("payments", convert) }, buildId) {
-    constructor() {
-      super();
-      if (typeof id === "number") programOf(this)!.buildId = sourceBuildId(id);
-    }
-  };
+  const key = `${JSON.stringify(id)} ${convert}`;
+  const Machine = BUILDS.get(key) ??
+    wallet2With({ data: each("payments", convert) }, typeof id === "string" ? id : undefined);
+  return BUILDS.set(key, Machine).get(key)!;
 }
 
 function assertConverted(cluster: DeployCluster): void {

@@ -59,14 +59,7 @@ function release(label: string, options: Release = {}) {
   return machine({ ...partsOf(label, options), versions, buildId });
 }
 
-/** Its hosts remember which classes have served, as real ones remember builds. */
 class Shop extends DeployCluster {
-  #served = new Set<string>();
-  #classes: unknown[] = [];
-  isEmbedded = false;
-  /** Set if the hosts cannot tell the builds apart, as when only a package has changed. */
-  hasOneId = false;
-
   static with(Machine: DeployCluster["Machine"], nodeClass = MODES["without a master"], orders = 6): Shop {
     const cluster = new Shop(Machine, { nodeClass });
     cluster.deploy(Machine);
@@ -77,14 +70,7 @@ class Shop extends DeployCluster {
   override deploy(Machine: DeployCluster["Machine"], names: Iterable<string> = NAMES): void {
     // The followers learn the last decision, as they would before a real node has restarted.
     this.run(2000);
-    this.Machine = Machine;
-    if (!this.#classes.includes(Machine)) this.#classes.push(Machine);
-    for (const name of names) {
-      const id = `${name} ${this.#classes.indexOf(Machine)}`;
-      const ownId = this.hasOneId ? "0" : String(this.#classes.indexOf(Machine));
-      const servedBuilds = { ownId, hasOwn: this.#served.has(id), addOwn: () => void this.#served.add(id) };
-      this.restart([name], { servedBuilds, isEmbedded: this.isEmbedded });
-    }
+    super.deploy(Machine, names);
   }
 
   put(id: number, fields: Order = {}, first = "A"): unknown {

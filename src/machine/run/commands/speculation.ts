@@ -6,7 +6,7 @@ import type { CommandPlace } from "../../../store/state_machine.ts";
 import { dueWork } from "../../deploys/data_version.ts";
 import type { Rollout } from "../../deploys/rollout.ts";
 import { IndexOverlay } from "../../indexes/layers.ts";
-import { looksBuiltIn, rowNamedBy } from "../built_ins.ts";
+import { looksBuiltIn } from "../built_ins.ts";
 import { callOf } from "../call.ts";
 import { nameOf } from "../call_names.ts";
 import {
@@ -76,11 +76,12 @@ export class Speculation {
   }
 
   /**
-   * Returns whether this entry leaves a call out: a timer that has run or was cancelled, or any command beside a switch
-   * of the data's version, which may let it run.
+   * Returns whether this entry leaves a call out: a timer that has run or was cancelled, or any command beside a
+   * switch, which may let it run. A switch itself waits until its build has checked the latest writes.
    */
   leavesOut(call: SingleCall): boolean {
-    return (this.#switches && !isMigration(call)) || (call.kind === "timer" && this.#rows.get(call.key) === undefined);
+    if (this.#switches) return !isMigration(call) || this.rollout.trial.hasBacklog;
+    return call.kind === "timer" && this.#rows.get(call.key) === undefined;
   }
 
   /**
@@ -90,9 +91,7 @@ export class Speculation {
    */
   endsAfter(call: SingleCall, { writes }: Output, bytes: number): boolean {
     if (writes.some(([, value]) => value !== null)) this.#freeBytes -= bytes;
-    if (call.kind === "maintenance") {
-      if (rowNamedBy(callOf(call))?.endsEntry || (isMigration(call) && this.rollout.blocker !== null)) return true;
-    }
+    if (isMigration(call) && this.rollout.blocker !== null) return true;
     return this.#weight >= FULL_INSTANCE_WEIGHT || this.#freeBytes < 0;
   }
 

@@ -1,0 +1,35 @@
+import { attempt } from "../../common/error_text.ts";
+import { type StandardSchema, validate } from "./schema.ts";
+
+/** How far nested objects are probed. A recursive schema would go on for ever. */
+const MAX_DEPTH = 4;
+const MAX_FIELDS = 2000;
+
+/**
+ * Returns text that changes with a schema's fields, and is the same in every process. The standard cannot describe a
+ * schema, so this has the fields that it reads, and its JSON Schema if its library offers one.
+ */
+export function outlineOf(schema: StandardSchema | undefined): string {
+  if (schema === undefined) return "";
+  const fields = new Set<string>();
+  attempt(() => validate(schema, probe([], fields)));
+  const described = attempt(() => {
+    const json = Object(schema)["~standard"].jsonSchema.input({ target: "draft-2020-12" });
+    // A default or a bound may be computed, as from the clock.
+    return JSON.stringify(json, (name, value) => name === "default" || typeof value === "number" ? undefined : value);
+  });
+  return `${[...fields].sort()} ${described ?? ""}`;
+}
+
+/** Returns an object that seems to have every field, and records those that are read. */
+function probe(path: readonly string[], fields: Set<string>): object {
+  return new Proxy({}, {
+    has: () => true,
+    get(plain, name): unknown {
+      if (typeof name === "symbol" || name in plain) return Reflect.get(plain, name);
+      if (path.length === MAX_DEPTH || fields.size === MAX_FIELDS) return undefined;
+      fields.add([...path, name].join("."));
+      return probe([...path, name], fields);
+    },
+  });
+}

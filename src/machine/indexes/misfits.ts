@@ -1,0 +1,146 @@
+// Sums up the stored items that a node's build would not have written.
+import { fnv1a } from "../../common/hash.ts";
+import type { Misfit } from "../define/misfits.ts";
+import type { DerivedIndex } from "./derived_index.ts";
+
+/** Items are counted up to this number for each kind of misfit, because the count keeps their keys in memory. */
+export const MAX_MISFITS = 1000;
+/** Stands for all kinds beyond those that are listed. */
+export const OTHER_KINDS = 0;
+const MAX_KINDS = 64;
+
+/** The items that have one kind of misfit with a schema or a unique index. */
+export interface Misfits {
+  /** The name of the `IndexFunction`. */
+  readonly check: string;
+  readonly kind: number;
+  /** How many items have it, or how many keys of an index are shared. It is at most `MAX_MISFITS`. */
+  readonly count: number;
+  readonly isUnknownField: boolean;
+  readonly summary: string;
+  /** It has the keys of items, so only an operator may see it. */
+  readonly example: string;
+  readonly next: string;
+}
+
+interface Kind {
+  readonly isUnknownField: boolean;
+  /** What is wrong with each item, by its key. */
+  readonly texts: Map<string, string>;
+  /** Set once an item was left out. */
+  hasMore: boolean;
+}
+
+/** The misfits that one check has found, by the hash of their kind. */
+export class MisfitCounts {
+  readonly kinds = new Map<number, Kind>();
+
+  has(key: string): boolean {
+    return this.kinds.size > 0 && this.kinds.values().some(({ texts }) => texts.has(key));
+  }
+
+  /** Replaces what is known of an item. Returns whether only items that were left out can tell if a kind has gone. */
+  set(key: string, misfits: readonly Misfit[] = []): boolean {
+    for (const { texts } of this.kinds.values()) texts.delete(key);
+    for (const { kind: name, text, isUnknownField = false } of misfits) {
+      const hash = fnv1a(name);
+      const id = this.kinds.has(hash) || this.kinds.size < MAX_KINDS ? hash : OTHER_KINDS;
+      const kind = this.kinds.get(id) ?? { isUnknownField, texts: new Map(), hasMore: false };
+      this.kinds.set(id, kind);
+      if (kind.texts.size < MAX_MISFITS) kind.texts.set(key, text);
+      else kind.hasMore = true;
+    }
+    let isIncomplete = false;
+    for (const [id, { texts, hasMore }] of this.kinds) {
+      if (texts.size > 0) continue;
+      this.kinds.delete(id);
+      isIncomplete ||= hasMore;
+    }
+    return isIncomplete;
+  }
+}
+
+const REPAIR = "with a command or `paxos kv put|del --repair KEY`";
+
+/** Leaves out the collections that a step such as `walk` has yet to give their new shape. */
+export function misfitsIn(tasks: readonly DerivedIndex[]): Misfits[] {
+  const found = tasks.filter(({ awaitsMigration }) => !awaitsMigration).flatMap((task) =>
+    (task.isCheck ? [...failuresOf(task), ...schemaMisfits(task)] : duplicatesIn(task))
+      .map((misfits) => blameConversion(task, misfits))
+  );
+  // An item that a schema rejects tells more about a mistake than a field that it ignores.
+  return found.sort((a, b) => Number(a.isUnknownField) - Number(b.isUnknownField));
+}
+
+/** The usual advice could lead to deleting items that are right as they are stored. */
+function blameConversion({ convertedBy: version }: DerivedIndex, found: Misfits): Misfits {
+  if (version === undefined) return found;
+  const remedy = found.isUnknownField ? ", so that it converts the field, or removes it and names it in drops" : "";
+  return {
+    ...found,
+    summary: `after the conversion to version ${version}, ${found.summary}`,
+    next: `correct the data step of version ${version}, or of an earlier pending one${remedy}; ` +
+      `only if \`paxos kv get KEY\` shows that an item itself is wrong, change it ${REPAIR}`,
+  };
+}
+
+const FOR_REJECTED = "if a field was renamed or has changed, add a version whose data converts the items; if it is " +
+  `new, you can instead make it optional; if you have removed an allowed value, allow it again, or change the items ${REPAIR}`;
+const FOR_UNKNOWN = "if the field was renamed, add a version whose data converts the items; to remove it, add one " +
+  "that drops it; otherwise declare it in the schema";
+
+function schemaMisfits({ definition: { name }, misfits }: DerivedIndex): Misfits[] {
+  return Array.from(misfits.kinds, ([kind, { isUnknownField, texts, hasMore }]) => {
+    const count = hasMore ? MAX_MISFITS : texts.size;
+    return {
+      check: name,
+      kind,
+      count,
+      isUnknownField,
+      summary: `the schema of ${subjectOf(name)} ${isUnknownField ? "lacks a field of" : "rejects"} ${items(count)}`,
+      example: texts.entries().next().value!.join(": "),
+      next: isUnknownField ? FOR_UNKNOWN : FOR_REJECTED,
+    };
+  });
+}
+
+/** Returns the items on which a schema or a conversion has thrown, looped or ended the process. */
+function failuresOf({ definition: { name }, failure, failedItems, halt }: DerivedIndex): Misfits[] {
+  if (failure === null) return [];
+  const count = halt === null ? Math.min(failedItems, MAX_MISFITS) : MAX_MISFITS;
+  return [{
+    check: name,
+    kind: fnv1a("failure"),
+    count,
+    isUnknownField: false,
+    summary: `the check of ${subjectOf(name)} fails on ${items(halt === null ? count : 1)}`,
+    example: `${failure.key}: ${failure.error}`,
+    next: `correct the code that fails, or change the items ${REPAIR}`,
+  }];
+}
+
+function duplicatesIn({ definition: { name }, duplicates }: DerivedIndex): Misfits[] {
+  if (!duplicates?.size) return [];
+  const count = Math.min(duplicates.size, MAX_MISFITS);
+  return [{
+    check: name,
+    kind: fnv1a("duplicate"),
+    count,
+    isUnknownField: false,
+    summary: `the unique index ${name} has duplicates for ${count === 1 ? "one key" : `${atLeast(count)} keys`}`,
+    example: duplicates.example.join(" and "),
+    next: `change or delete the duplicates ${REPAIR}`,
+  }];
+}
+
+function subjectOf(check: string): string {
+  return check.slice(0, check.lastIndexOf("."));
+}
+
+function items(count: number): string {
+  return count === 1 ? "an item" : `${atLeast(count)} items`;
+}
+
+function atLeast(count: number): string {
+  return count === MAX_MISFITS ? `${count} or more` : String(count);
+}
