@@ -112,12 +112,13 @@ export interface KnownMisfit {
   readonly isForeign?: true;
 }
 
-/** The build that runs the machine's calls. The numbers are those of a `Build`. */
+/** The build that runs the machine's calls. The numbers are those of an `OwnBuild`. */
 export interface BuildRecord {
   /** There are several if each host has a bundle of its own. */
   readonly ids: readonly number[];
   readonly outline: number;
-  /** The IDs and outlines of the builds that it has replaced, the latest last. */
+  readonly source: number;
+  /** Those numbers of the builds that it has replaced, the latest last. */
   readonly former: readonly number[];
   /** The stored names of its collections. */
   readonly collections: readonly string[];

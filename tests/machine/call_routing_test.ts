@@ -2,7 +2,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/protocol/requests.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { MachineCluster, NAMES } from "./machine_cluster.ts";
+import { MachineCluster, NAMES, sourceHashOf } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
 import { queryState } from "../support/queries.ts";
 
@@ -103,10 +103,10 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.expect("ok");
     cluster.deploy(Second, first);
     cluster.expect("ok");
-    assertEquals(cluster.callAt(first, "local", "count"), "unavailable");
+    assertEquals(cluster.callAt(first, "local", "count"), "ok");
     cluster.deploy(Second, second);
     cluster.expect("ok");
-    assertEquals(cluster.callAt(last, "local", "count"), "unavailable");
+    assertEquals(cluster.callAt(last, "local", "count"), "ok");
     cluster.crash(first);
     cluster.expect("ok");
     cluster.deploy(Second, first, last);
@@ -132,20 +132,22 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.run(15_000);
     cluster.expect("ok");
     assertEquals(cluster.handovers, handovers);
-    cluster.deploy(Second, first);
+    cluster.deploy(Second, first, second);
     assertEquals(cluster.node(first).state.dataVersion!.version, 2);
   });
 
-  Deno.test(`a command or timer that only a distant member's build has runs on that member, ${mode}`, () => {
+  Deno.test(`a new command or timer runs once a majority has it, also if those members are distant, ${mode}`, () => {
     const cluster = new Deployment(First, options);
-    const [first, , last] = cluster.order;
-    cluster.delayMs = (from, to) => from === first || to === first ? 30 : 5;
-    cluster.deploy(extended("extra"), first);
+    const [first, second, last] = cluster.order;
+    cluster.delayMs = (from, to) => from === last || to === last ? 30 : 5;
+    const Extended = extended("extra");
+    cluster.deploy(Extended, first);
+    cluster.expect("unavailable", "extra", "extra");
+    cluster.deploy(Extended, second);
     cluster.expect("ok", "extra", "extra");
-    cluster.expect("unknown_name", "unknown", "unknown");
-    assertEquals(cluster.callAt(last, "local", "extra"), "unavailable");
+    assertEquals(cluster.callAt(first, "command", "unknown"), "unknown_name");
     assertEquals(cluster.callAt(last, "command", "later"), "ok");
-    assert(cluster.writeUntil(last, () => queryState(cluster.node(last).state, '["count"]') === "4"));
+    assert(cluster.writeUntil(last, () => queryState(cluster.node(first).state, '["count"]') === "4"));
   });
 
   Deno.test(`a new version takes effect while a node with the old build leads under load, ${mode}`, () => {
@@ -153,7 +155,10 @@ for (const [mode, options] of Object.entries(MODES)) {
     const [first, second, last] = cluster.order;
     cluster.deploy(Second, first);
     cluster.crash(second);
-    cluster.schedule(200, () => cluster.start(second, { createMachine: () => new Second() }));
+    cluster.schedule(
+      200,
+      () => cluster.start(second, { createMachine: () => new Second(), sourceHash: sourceHashOf(Second) }),
+    );
     assert(cluster.writeUntil(last, () => cluster.node(last).state.dataVersion!.version === 2));
   });
 }
@@ -169,17 +174,6 @@ Deno.test("the master lease moves at doubling intervals to retry a failed migrat
   assertEquals(minutes, [2, 4, 8]);
 });
 
-Deno.test("nodes with different source text get a notice, but only if they use the same runtime", () => {
-  const cluster = new Deployment(First);
-  const notices = () =>
-    cluster.nodes.flatMap(({ execution: { health } }) => health.status(null).refusals ?? []).map(({ code }) => code);
-  assertEquals(notices(), []);
-  cluster.deploy(extended("extra"), "A");
-  assertEquals(notices(), NAMES.map(() => "other_source"));
-  cluster.restart(["A"], { runtime: "node" });
-  assertEquals(notices(), []);
-});
-
 Deno.test("a command that no node can run is refused as busy, so that its client tries again", () => {
   const cluster = new Deployment(Second);
   cluster.deploy(First, ...NAMES);
@@ -191,6 +185,6 @@ Deno.test("a master keeps its lease while a command is renamed, and the new name
   const { handovers, order: [first] } = cluster;
   cluster.deploy(extended("new"), first);
   assertEquals(cluster.callAt(first, "command", "new"), "unavailable");
-  cluster.expect("ok", "old", "new");
+  cluster.expect("ok", "old", "old");
   assertEquals(cluster.handovers, handovers);
 });

@@ -151,3 +151,13 @@ systemTest("load throws if an item of the backup does not fit", () => {
   const addTax = each("orgs", (org: object) => ({ ...org, tax: 19 }));
   assertEquals(load(billing(Org, addTax), path).ask("all"), [["a", ACME]]);
 });
+
+Deno.test("set refuses an item whose default the schema fills in by changing its input", () => {
+  const InPlace = schema((item) => ({ value: Object.assign(item as object, { tax: Object(item).tax ?? 0 }) }));
+  assertEquals(misfitOf(InPlace, {}), "tax is missing, and a schema's default is never applied");
+});
+
+Deno.test("migrate throws if an item keeps a field that the new schema lacks", () => {
+  const run = () => migrate(billing(Org, []), oldData({ ...ACME, discount: 5 }));
+  assertThrows(run, Error, "lacks a field of an item (_machine/orgs/o0: discount is not in the schema)");
+});

@@ -1,23 +1,23 @@
 // Nodes whose builds differ under one version of a machine, and the time that its queries see.
 import { machine } from "../../src/machine/machine.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";
+import { MachineCluster, START_MS } from "./machine_cluster.ts";
 
 const EMPTY = { name: "bank", collections: {}, commands: {} };
 
 /** Returns the codes of the nodes' notices when the command of one node has another body. */
 function noticesWith(body: string, otherBody: string): unknown[] {
   const machineWith = (body: string) => machine({ ...EMPTY, commands: { f: Function("a", body) as () => void } });
-  const cluster = new MachineCluster(machineWith(body));
+  const cluster = new MachineCluster(machineWith(body), {}, { sourceHash: 0 });
   cluster.Machine = machineWith(otherBody);
-  cluster.restart(["B"]);
+  cluster.restart(["B"], { sourceHash: 0 });
   return cluster.nodes.flatMap(({ execution: { health } }) => health.status(null).refusals ?? []).map(({ code }) =>
     code
   );
 }
 
 Deno.test("a node with an edited command is reported before any command runs", () => {
-  assertEquals(noticesWith("return 1", "return 2"), NAMES.map(() => "other_source"));
+  assertEquals(noticesWith("return 1", "return 2"), ["other_file"]);
 });
 
 Deno.test("comments and the braces that a formatter adds are no difference", () => {

@@ -2,7 +2,7 @@ import { attempt } from "../../common/error_text.ts";
 import { type StandardSchema, validate } from "./schema.ts";
 
 /** How far nested objects are probed. A recursive schema would go on for ever. */
-const MAX_DEPTH = 4;
+const MAX_DEPTH = 6;
 const MAX_FIELDS = 2000;
 
 /**
@@ -12,7 +12,8 @@ const MAX_FIELDS = 2000;
 export function outlineOf(schema: StandardSchema | undefined): string {
   if (schema === undefined) return "";
   const fields = new Set<string>();
-  attempt(() => validate(schema, probe([], fields)));
+  // Some libraries take a list for an object too, so a list shows the fields of their lists' elements.
+  for (const plain of [{}, [undefined]]) attempt(() => validate(schema, probe(plain, [], fields)));
   const described = attempt(() => {
     const json = Object(schema)["~standard"].jsonSchema.input({ target: "draft-2020-12" });
     // A default or a bound may be computed, as from the clock.
@@ -22,14 +23,14 @@ export function outlineOf(schema: StandardSchema | undefined): string {
 }
 
 /** Returns an object that seems to have every field, and records those that are read. */
-function probe(path: readonly string[], fields: Set<string>): object {
-  return new Proxy({}, {
+function probe(plain: object, path: readonly string[], fields: Set<string>): object {
+  return new Proxy(plain, {
     has: () => true,
-    get(plain, name): unknown {
-      if (typeof name === "symbol" || name in plain) return Reflect.get(plain, name);
-      if (path.length === MAX_DEPTH || fields.size === MAX_FIELDS) return undefined;
+    get(_, name): unknown {
+      if (typeof name === "symbol" || (name in plain && name !== "0")) return Reflect.get(plain, name);
+      if (path.length === MAX_DEPTH || fields.size >= MAX_FIELDS) return undefined;
       fields.add([...path, name].join("."));
-      return probe([...path, name], fields);
+      return probe(plain, [...path, name], fields);
     },
   });
 }

@@ -10,8 +10,11 @@ export interface Build {
   readonly isDeclared: boolean;
 }
 
+/** `source` is the ID that the build would have without its `buildId`, which a revert changes. */
+export type OwnBuild = Build & Readonly<{ source: number }>;
+
 /** `sourceHash` covers the files that the host has loaded. This runs the machine's schemas. */
-export function buildOf(program: Program, sourceHash: number): Build {
+export function buildOf(program: Program, sourceHash: number): OwnBuild {
   const { actions, buildId, code, collections, indexes, model } = program;
   const outline = fnv1a(JSON.stringify([
     [model.version, model.oldest, model.steps.map(({ id }) => id)],
@@ -19,7 +22,8 @@ export function buildOf(program: Program, sourceHash: number): Build {
     indexes.map(({ name, splitUnique }) => [name, splitUnique !== undefined]).sort(),
     program.describeSchemas(),
   ]));
+  const source = fnv1a(`${outline} ${sourceHash} ${code.source}`);
   // The outline counts beside a `buildId` too, because a hurried release may not change that.
-  const id = fnv1a(JSON.stringify([outline, buildId ?? [sourceHash, code.source]]));
-  return { id, outline, isDeclared: buildId !== undefined };
+  const id = buildId === undefined ? source : fnv1a(`${outline} ${buildId}`);
+  return { id, outline, isDeclared: buildId !== undefined, source };
 }

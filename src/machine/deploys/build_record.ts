@@ -2,9 +2,9 @@
 // well before it takes over, so an old misfit blocks no hotfix, and hides no new one (C19 in safety.md).
 import { type Misfits, OTHER_KINDS } from "../indexes/misfits.ts";
 import type { BuildRecord, KnownMisfit } from "../program.ts";
-import type { Build } from "./build_id.ts";
+import type { OwnBuild } from "./build_id.ts";
 
-/** How many IDs and outlines of former builds are kept. Every page of a migration writes them. */
+/** How many hashes of former builds are kept. Every page of a migration writes them. */
 const MAX_FORMER = 64;
 /** How many kinds of misfits are listed for one check. More come only from items whose fields are named by data. */
 const MAX_KINDS = 16;
@@ -13,10 +13,14 @@ export function isRecorded(record: BuildRecord | undefined, id: number | undefin
   return id !== undefined && (record?.ids.includes(id) ?? false);
 }
 
-/** Returns whether a deploy of this build is a rollback. A revert has a new ID, but the outline of a former build. */
-export function isFormer(record: BuildRecord | undefined, { id, outline }: Build): boolean {
-  if (record === undefined) return false;
-  return record.former.includes(id) || (outline !== record.outline && record.former.includes(outline));
+/** Returns whether a deploy of this build is a rollback. A revert has a new ID, but a former source or outline. */
+export function isFormer(record: BuildRecord | undefined, { id, outline, source }: OwnBuild): boolean {
+  // What it shares with the recorded build says nothing about its age.
+  return [id, outline, source].some((hash) => record?.former.includes(hash) && !hashesOf(record).includes(hash));
+}
+
+function hashesOf({ ids, outline, source }: BuildRecord): number[] {
+  return [...new Set([outline, source, ...ids])];
 }
 
 export function knownMisfit(record: BuildRecord | undefined, check: string, kind: number): KnownMisfit | undefined {
@@ -65,6 +69,6 @@ export function withMisfits(record: BuildRecord, added: readonly KnownMisfit[]):
 
 /** Returns the `former` of the record that follows this one. */
 export function formerBuilds(record: BuildRecord | undefined): number[] {
-  const last = record === undefined ? [] : [record.outline, ...record.ids];
+  const last = record === undefined ? [] : hashesOf(record);
   return [...record?.former.filter((hash) => !last.includes(hash)) ?? [], ...last].slice(-MAX_FORMER);
 }

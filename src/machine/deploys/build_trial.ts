@@ -83,9 +83,9 @@ export class BuildTrial {
   /** Returns the record with which these builds take over. */
   recordFor(ids: readonly number[]): BuildRecord {
     const record = this.#record;
-    const { build, program: { collections } } = this.node.state;
+    const { build, build: { outline, source }, program: { collections } } = this.node.state;
     const misfits = [...listMisfits(record, this.misfits, isFormer(record, build)), ...this.#unchecked];
-    return { ids, outline: build.outline, former: formerBuilds(record), collections, misfits };
+    return { ids, outline, source, former: formerBuilds(record), collections, misfits };
   }
 
   /** What the record says of the collections that a migration has closed. */

@@ -60,6 +60,13 @@ export class CallRouting {
     this.isMixed = this.node.peers.some((peer) => this.#differsFrom(peer));
   }
 
+  /** Call this periodically. Heartbeats to a silent peer back off, but a node that cannot run calls needs one soon. */
+  askSilentPeers(): void {
+    const { peers, membership: { heartbeats } } = this.node;
+    if (this.rollout.blocker === null) return;
+    for (const peer of peers) if (heartbeats.of(peer) === null) heartbeats.ask(peer);
+  }
+
   /** Returns whether the peer may be able to run other calls than this node. */
   differsFrom(peer: string): boolean {
     return this.isMixed && this.#differsFrom(peer);

@@ -86,7 +86,8 @@ export class Rollout {
   }
 
   heartbeatFields(): Pick<Hello, "build"> {
-    return { build: { ...this.node.state.build, version: this.#model.version, ...this.#status } };
+    const { id, outline, isDeclared } = this.node.state.build;
+    return { build: { id, outline, isDeclared, version: this.#model.version, ...this.#status } };
   }
 
   get #status(): BuildStatus {

@@ -138,6 +138,7 @@ export class MachineRuntime {
       this.node.replication.time.checkLead();
       this.timerAudit.advance(this.routing.isMixed);
       this.rollout.correctRecord();
+      this.routing.askSilentPeers();
       this.#trialLog.review();
     }
     if (name === "reservation") reservation.expire();

@@ -1,4 +1,4 @@
-import { type Build, buildOf } from "../deploys/build_id.ts";
+import { buildOf, type OwnBuild } from "../deploys/build_id.ts";
 import { ChainState } from "../../store/chain_state.ts";
 import type { Entry } from "../../store/entry.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
@@ -33,7 +33,7 @@ export class MachineState extends ChainState {
   /** `null` without a state machine. */
   readonly data: MachineData | null = null;
   /** Only a node with a machine has one. Any other state runs calls whichever build the data records. */
-  readonly build: Build | null = null;
+  readonly build: OwnBuild | null = null;
   /** Stays set if an entry is interrupted, so that a program cannot read half of it before the host notices. */
   #isApplying = false;
 

@@ -1,5 +1,5 @@
 // What the runtime needs of the node that it runs in. The node implements these interfaces, and documents the members.
-import type { Build } from "../deploys/build_id.ts";
+import type { OwnBuild } from "../deploys/build_id.ts";
 import type { BaseOutbox } from "../../paxos/chain/outbox.ts";
 import type { BaseEnv, BaseSettings } from "../../paxos/chain/ports.ts";
 import type { PaxosInstance } from "../../paxos/instance/instance.ts";
@@ -145,7 +145,7 @@ export type MachineNode = RuntimeNode & {
   readonly state: {
     readonly data: MachineData;
     readonly program: Program;
-    readonly build: Build;
+    readonly build: OwnBuild;
     readonly dataVersion: DataVersion;
     readonly indexes: DerivedIndexes;
   };

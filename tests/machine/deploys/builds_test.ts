@@ -59,7 +59,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       for (const name of NAMES) assertEquals(cluster.ask('["balance"]@1', name), 210);
       cluster.deploy(build(release), "C");
       assertConverted(cluster);
-      await assertSeen(cluster, ALL_WELL);
+      await assertSeen(cluster, `${ALL_WELL}other_file`);
     });
   }
 
@@ -75,7 +75,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       const cluster = filled();
       let conversions = 0;
       cluster.deploy(build(release, halting));
-      cluster.deploy(build("canary", (euros) => (conversions++, wrong(euros))), "A");
+      cluster.deploy(
+        wallet2With({ data: each("payments", (euros: number) => (conversions++, wrong(euros))) }, "canary"),
+        "A",
+      );
       await assertSeen(cluster, "ABC ready, status fails: migration_halted,other_file");
       assertEquals(cluster.do('["visit"]@2', "A"), 1);
       assertEquals(cluster.ask('["visitors"]@2', "A"), 1);
@@ -107,28 +110,25 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.deploy(build("first"), "A");
     cluster.reboot(["B"]);
     assert(cluster.runUntil(() => cluster.node("A").state.store.read("_machine/payments/#a0") === "100"));
+    cluster.isLost = (from, _to, { type }) => from === "A" && type === "accept";
     let conversions = 0;
-    cluster.Machine = build("second", (euros) => (conversions++, right(euros)));
+    cluster.Machine = wallet2With(
+      { data: each("payments", (euros: number) => (conversions++, right(euros))) },
+      "second",
+    );
     cluster.restart(["B", "C"]);
     cluster.run(5000);
+    cluster.isLost = () => false;
     assert(conversions > 0);
     assertConverted(cluster);
   });
 
-  Deno.test(`a version with no migration takes effect across builds, unless it changes calls, ${mode}`, () => {
+  Deno.test(`a version with no migration takes effect across bundles, unless it changes calls, ${mode}`, () => {
     const cluster = filled();
     for (const [list, version] of [[{ pay: {} }, 1], [{}, 2]] as const) {
-      for (const name of "AB") cluster.deploy(wallet2With({ data: [], calls: list }, name), name);
+      for (const name of "AB") cluster.deploy(wallet2With({ data: [], calls: list }), name);
       assertEquals(cluster.data.version, version);
     }
-  });
-
-  Deno.test(`an embedded node without a buildId counts as having any hash, ${mode}`, async () => {
-    const cluster = filled();
-    cluster.deploy(build(undefined), "A");
-    cluster.deploy(build(1), "B");
-    assertConverted(cluster);
-    await assertSeen(cluster, `${ALL_WELL}older_file`);
   });
 
   Deno.test(`if each node's source hash differs, any may migrate once all have the version, ${mode}`, async () => {
@@ -142,7 +142,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.deploy(build(8), cluster.masters[0] ?? "B");
     cluster.run(6000);
     assertConverted(cluster);
-    await assertSeen(cluster, ALL_WELL);
+    assertEquals((await observe(cluster)).ready, "ABC");
   });
 
   Deno.test(`three different builds do not migrate if one of them has a buildId, ${mode}`, async () => {

@@ -28,7 +28,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const edits = [[payments, walk("visits", () => {})], [payments, payments], [payments], [visits, payments]];
     for (const [position, steps] of edits.entries()) {
       cluster.deploy(buildWith({ 2: steps }), "A");
-      await assertSeen(cluster, EDITED, "migration 2 of node A");
+      await assertSeen(cluster, `${EDITED},other_file`, "migration 2 of node A");
       assertEquals(cluster.do('["pay",1]'), 101 + position);
     }
   });
@@ -37,14 +37,14 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = migrated();
     for (const migrations of [{ 2: [each("payments", () => 0), visits] }, { 2: [] }]) {
       cluster.deploy(buildWith(migrations), "A");
-      await assertSeen(cluster, ALL_WELL);
+      await assertSeen(cluster, `${ALL_WELL}other_file`);
     }
   });
 
   Deno.test(`deleting a migration that has already run causes no warning, ${mode}`, async () => {
     const cluster = migrated(buildWith({ 2: [payments, visits], 3: [] }));
     cluster.deploy(buildWith({ 3: [] }), "A");
-    await assertSeen(cluster, ALL_WELL);
+    await assertSeen(cluster, `${ALL_WELL}other_file`);
   });
 
   Deno.test(`a step that was added to an empty migration is still reported after the next version, ${mode}`, async () => {
@@ -59,7 +59,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 Deno.test("a new cluster records the migrations of its first build", async () => {
   const cluster = new DeployCluster(Original);
   cluster.deploy(buildWith({ 2: [visits] }), "A");
-  await assertSeen(cluster, EDITED);
+  await assertSeen(cluster, `${EDITED},other_file`);
 });
 
 Deno.test("edited migration steps cause no warning if the stored layout has no record of past steps", async () => {

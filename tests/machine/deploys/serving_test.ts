@@ -12,6 +12,7 @@ const DEPLOYS = [
   ["over two versions", Wallet3, ["BC", "ABC", "ABC"]],
   ["without conversions", StrictWallet2, ["BC", "AB", "ABC"]],
   ["that removes calls", ClosedWallet2, ["BC", "AB", "ABC"]],
+  ["that adds a call", machine({ ...WALLET_1, queries: { ...WALLET_1.queries, one: () => 1 } }), ["BC", "ABC", "ABC"]],
   ["without a version", machine({ ...WALLET_1, buildId: "fix" }), ["ABC", "ABC", "ABC"]],
 ] as const;
 

@@ -26,10 +26,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`the first node without a timer's command reports it, until the timer is cancelled, ${mode}`, async () => {
     const cluster = withTimer(DAY_MS);
     cluster.deploy(WithoutPay, "A");
-    await assertSeen(cluster, `${STRANDED},other_source`, "node A cannot run the waiting timers of pay");
+    await assertSeen(cluster, `${STRANDED},other_file`, "node A cannot run the waiting timers of pay");
     cluster.command(".timers.cancel", { name: "pay", state: "all" });
     cluster.run(3000);
-    await assertSeen(cluster, `${ALL_WELL}other_source`);
+    await assertSeen(cluster, `${ALL_WELL}other_file`);
   });
 
   Deno.test(`a timer that an old node schedules during the deploy is reported too, ${mode}`, async () => {
@@ -108,10 +108,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
 Deno.test("old nodes do not report the timers of a command that a deploy adds", async () => {
   const cluster = new DeployCluster(WithoutPay);
-  cluster.deploy(Wallet1, "A");
+  cluster.deploy(Wallet1, "AB");
   assertEquals(cluster.command("later", [DAY_MS, "pay", 1]).outcome, "chosen");
   cluster.run(35_000);
-  await assertSeen(cluster, `${ALL_WELL}other_source`);
+  await assertSeen(cluster, `${ALL_WELL}other_file`);
 });
 
 longTest("a stranded timer is found behind more timers than one step reads", async () => {

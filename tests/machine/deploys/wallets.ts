@@ -32,7 +32,6 @@ const toCents = each("payments", inCents);
 
 export const WALLET_2 = machineOptions({
   ...WALLET_1,
-  // An embedded node needs it to deploy the version.
   buildId: "cents",
   versions: {
     2: { data: toCents, calls: { pay: { argument: inCents, answer: inEuros }, balance: { answer: inEuros } } },
