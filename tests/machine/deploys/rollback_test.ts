@@ -1,0 +1,115 @@
+// A former build takes over whatever a later one has stored, and harms none of it.
+import { withKeptFields } from "../../../src/machine/define/kept_fields.ts";
+import { outlineOf } from "../../../src/machine/define/schema_outline.ts";
+import { collection, type StandardSchema } from "../../../src/machine/machine.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { NAMES, sourceHashOf } from "../machine_cluster.ts";
+import { assertSeen, observe } from "../operator_view.ts";
+import { number, object, optional as optionalPart, schema, text, withDefault } from "../schemas.ts";
+import { ALL_WELL } from "./deploy_cluster.ts";
+import { FIRST, isText, oneOf, optional, release, Shop, WITH_TAX } from "./shop_releases.ts";
+
+const WITH_PHONE = { ...FIRST, phone: optional(isText) };
+
+for (const how of ["the same files", "a revert"]) {
+  Deno.test(`after a rollback with ${how}, set keeps a later build's field, also through a hotfix`, async () => {
+    const First = release("first", { buildId: "1" });
+    const Next = release("next", { checks: WITH_PHONE });
+    const cluster = Shop.with(First);
+    await cluster.roll(Next);
+    cluster.put(0, { phone: "555" });
+    await cluster.roll(how === "a revert" ? release("first", { buildId: "3" }) : First);
+    await assertSeen(cluster, ALL_WELL);
+    assertEquals(cluster.put(0, { email: "a@x" }), "first");
+    await cluster.roll(release("hotfix"));
+    assertEquals(cluster.put(0, { email: "b@x" }), "hotfix");
+    await cluster.roll(Next);
+    assertEquals(cluster.ask('["get",0]'), { email: "b@x", state: "open", phone: "555" });
+    cluster.put(0);
+    assertEquals(cluster.ask('["get",0]'), { email: "0@x", state: "open" });
+    cluster.put(1, { phone: "556" });
+    cluster.deploy(release("renamed", { checks: { ...FIRST, mobile: optional(isText) } }), "A");
+    await assertSeen(cluster, "BC ready, status fails: unfit_file", "phone is not in the schema");
+  });
+}
+
+Deno.test("after a rollback, only the calls that read an item with a later build's value fail", async () => {
+  const First = release("first");
+  const cluster = Shop.with(First);
+  await cluster.roll(release("next", { checks: { ...FIRST, state: oneOf("open", "paid") } }));
+  assertEquals(cluster.put(0, { state: "paid" }), "next");
+  cluster.run(2000);
+  cluster.Machine = First;
+  cluster.restart(NAMES);
+  await assertSeen(cluster, "ABC ready, status fails: misfit_items", "state is invalid");
+  assertEquals((await observe(cluster)).healthy, "ABC");
+  await cluster.roll(release("hotfix"));
+  assertEquals([cluster.ask('["get",0]'), cluster.ask('["get",1]')], ["unavailable", { email: "1@x", state: "open" }]);
+  // The old misfit does not let a further mistake through.
+  cluster.deploy(release("hurried", { checks: WITH_TAX }), "A");
+  await assertSeen(cluster, "BC ready, status fails: unfit_file,misfit_items");
+  cluster.put(0);
+  assertEquals(cluster.ask('["get",0]'), { email: "0@x", state: "open" });
+});
+
+Deno.test("a revert is recognized by its source if the schemas' outlines do not show the change", async () => {
+  const cluster = Shop.with(release("first", { buildId: "1" }));
+  const sourceHash = sourceHashOf(cluster.Machine);
+  await cluster.roll(release("next", { buildId: "2", checks: { ...FIRST, state: isText } }));
+  cluster.put(0, { state: "paid" });
+  cluster.Machine = release("first", { buildId: "3" });
+  cluster.restart(NAMES, { sourceHash });
+  assertEquals(cluster.put(1), "first");
+});
+
+Deno.test("a new collection deploys and rolls back, and its items are then reported", async () => {
+  const cluster = Shop.with(release("first"));
+  await cluster.roll(release("next", { more: { notes: collection() } }));
+  cluster.do('["note"]');
+  await cluster.roll(release("reverted"));
+  await assertSeen(cluster, `${ALL_WELL}undeclared_collection`, "does not declare notes");
+  // These items are no reason to take a later collection for a rename.
+  await cluster.roll(release("later", { more: { tags: collection() } }));
+});
+
+function listOf(element: StandardSchema): StandardSchema {
+  return schema((list) => ({
+    value: (Array.isArray(list) ? Array.from(list) : []).map((part) =>
+      Object(element["~standard"].validate(part)).value
+    ),
+  }));
+}
+
+const Cart = object({
+  owner: optionalPart(object({ name: text })),
+  lines: listOf(object({ item: text, count: number })),
+});
+const [TEA, JAM] = [{ item: "tea", count: 1 }, { item: "jam", count: 2 }];
+const GIFT = { ...TEA, gift: true };
+const kept = (item: object) =>
+  withKeptFields(Cart, { owner: { name: "a", phone: 5, own: 1 }, lines: [GIFT, JAM] }, item, (name) => name !== "own");
+
+Deno.test("a later build's fields follow nested objects and moved elements, and go with their removal", () => {
+  assertEquals(kept({ owner: { name: "b" }, lines: [JAM, { ...TEA }] }), {
+    owner: { name: "b", phone: 5 },
+    lines: [JAM, GIFT],
+  });
+  assertEquals(kept({ lines: [JAM] }), { lines: [JAM] });
+  assertEquals(kept({ lines: [{ ...TEA }, { ...JAM, count: 3 }] }), { lines: [GIFT, { ...JAM, count: 3 }] });
+  assertEquals(kept({ lines: [{ ...GIFT, count: 2 }, JAM] }), { lines: [{ ...GIFT, count: 2 }, JAM] });
+});
+
+Deno.test("a write is refused if it rebuilds and changes an element that has a later build's field", () => {
+  assertEquals(kept({ lines: [{ ...TEA, count: 2 }, JAM] }), undefined);
+});
+
+Deno.test("a schema's outline changes with an optional field, but not with a generated default", () => {
+  const withJson = (fields: StandardSchema, json: () => object) => ({
+    "~standard": { ...fields["~standard"], jsonSchema: { input: json } },
+  });
+  let clock = 0;
+  const Stamped = withJson(object({ at: withDefault(number, 0) }), () => ({ default: `t${clock++}`, maximum: clock }));
+  assertEquals(outlineOf(Stamped), outlineOf(Stamped));
+  const nested = (name: string) => outlineOf(object({ lines: listOf(object({ [name]: optionalPart(text) })) }));
+  assert(nested("discount") !== nested("discountPercent"));
+});
