@@ -47,8 +47,6 @@ export interface Backup extends Items, Disposable {
   readonly origin: Origin;
   /** The system that exported this file, if it was not paxos. */
   readonly peer?: "consul" | "etcd";
-  /** Whether an imported file seems to have garbled keys or cut-off text. If so, `--delete` refuses to use it. */
-  readonly hasLostText?: boolean;
   /** Whether the checksum matches, if there is one. */
   readonly isIntact?: boolean | undefined;
 }

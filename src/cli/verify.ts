@@ -46,7 +46,7 @@ export const verify: Command = command({
   const bytes = checkedStoreBytes(backup);
   // `backup` never writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means
   // that the file has changed.
-  const isDamaged = peer ? backup.hasLostText : hasWarned;
+  const isDamaged = !peer && hasWarned;
   const [code, verdict] = backup.isIntact
     ? [EXIT.done, "is intact: its checksum matches"]
     : !isDamaged

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { randomEnvFile, readEnv } from "../support/env_files.ts";
 
-Deno.test("a .env file on which common parsers agree is accepted, with a warning for surprising values", () => {
+Deno.test("a .env file on which common parsers agree is accepted, with a warning for a repeated name", () => {
   const files: [text: string, value: string, warning?: string][] = [
     ['A="secret"# note', "secret"],
     ["A='secret'#", "secret"],
@@ -13,17 +13,6 @@ Deno.test("a .env file on which common parsers agree is accepted, with a warning
     ["A=`x", "`x"],
     ["A=1\nA=secret", "secret", "in:2: the value of A replaces that of line 1"],
     ["A=$B\nA=secret", "secret", "replaces"],
-    ["A=1\nsecret", "1", "in:2: this line is left out"],
-    ["A=$(secret)", "$(secret)", "only a shell"],
-    ["A=“secret”", "“secret”", "straight quotes"],
-    ["A=secret \\", "secret \\", "only in a shell"],
-    ['A={"secret #c"}', '{"secret', "ends at a #"],
-    ['A="C:\\new\\secret"', "C:\new\\secret", "Windows path"],
-    ['A="logs\\reports"', "logs\reports", "Windows path"],
-    ['A="secret\nB="#fff"', "secret\nB=", "ends at a #"],
-    ['A="secret\nB=" #fff"', "secret\nB=", "ends at a #"],
-    ['A="["#secret"]"', "[", "ends at a #"],
-    ["A='a'#secret'", "a", "ends at a #"],
     ['A="a" # see "docs"', "a"],
   ];
   for (const [text, A, warning] of files) {
@@ -33,10 +22,24 @@ Deno.test("a .env file on which common parsers agree is accepted, with a warning
   }
 });
 
+Deno.test("a .env file is refused if a line would be left out, or a value cut short", () => {
+  const cut = ['A={"secret #c"}', 'A="secret\nB="#fff"', 'A="secret\nB=" #fff"', 'A="["#secret"]"', "A='a'#secret'"];
+  for (const text of ["A=1\nsecret", ...cut]) {
+    const { values, notes } = readEnv(text);
+    assertEquals(values, null, text);
+    assert(notes.every((note) => note.startsWith("error: in:") && !note.includes("secret")), notes[0]);
+  }
+});
+
 Deno.test("an ambiguous .env value is refused with a hint to use --literal, which keeps it unchanged", () => {
-  const unquoted = ["$B", "${B:-x}", "$$", "a#b", "`a`"].map((value) => [value, `${value} # note`]);
+  const unquoted = ["$B", "${B:-x}", "$$", "a#b", "`a`", "$(a)", "“a”", "a \\"].map((
+    value,
+  ) => [value, `${value} # note`]);
   const quoted = [
     "$B\\n",
+    "$(a)",
+    "C:\\new\\a",
+    "logs\\reports",
     "C:\\temp\\new",
     "\\\\host\\share",
     "\\\\nas\\reports",

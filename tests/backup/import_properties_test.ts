@@ -21,12 +21,13 @@ Deno.test("a .properties file has Java's separators, comments, escapes and conti
 });
 
 Deno.test("a .properties file's warnings and errors name the line, and not the value", () => {
-  assertEquals(read("a=secret\\\n  1\na=2\nb=C:\\secret"), {
-    values: { a: "2", b: "C:secret" },
-    notes: [
-      "warning: in.properties:3: the value of a replaces that of line 1",
-      "warning: in.properties:4: the path in b loses its backslashes: double them",
-    ],
+  assertEquals(read("a=secret\\\n  1\na=2"), {
+    values: { a: "2" },
+    notes: ["warning: in.properties:3: the value of a replaces that of line 1"],
+  });
+  assertEquals(read("\nb=C:\\secret"), {
+    values: null,
+    notes: ["error: in.properties:2: the path in b would lose its backslashes: double them."],
   });
   assertEquals(read("\na=C:\\users").notes, [
     "error: in.properties:2: a \\u lacks its four hexadecimal digits: write a backslash as \\\\.",

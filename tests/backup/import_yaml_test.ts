@@ -100,12 +100,14 @@ Deno.test("a YAML alias refers to the latest anchor of its name, whose value may
 });
 
 Deno.test("YAML keeps large integers, any character, and the standard's folding of quoted lines", () => {
-  const text = 'a: 12345678901234567890\nb: [12345678901234567890]\nc: "\\ufdd0"\nd: "one  \n  two"';
+  const text = 'a: 12345678901234567890\nb: [12345678901234567890]\nc: "\\ufdd0"\nd: "one  \n  two"\n' +
+    'e: "one\\\n  two\\\\\n\n  three"';
   assertEquals(read(text).values, {
     a: "12345678901234567890",
     b: "[12345678901234567890]",
     c: "\ufdd0",
     d: "one two",
+    e: "onetwo\\\nthree",
   });
 });
 
@@ -125,6 +127,7 @@ Deno.test("ambiguous or invalid YAML is refused with its line, and without its v
     "a:\n\tb: secret": ":2: tab characters must not be used in indentation",
     'a:\n\t"é": secret': ":2: tab characters must not be used in indentation",
     "a:\n\u00a0\u00a0b: secret": ":2: this line is indented with an invisible character",
+    'a: "secret\\\n\n  two"': ":1: this quoted text has an empty line after a \\",
     "a: [\n  secret,\n]": ":3: deficient indentation: inside brackets or quotes, indent each line further",
     "a: 1\nb: {{ secret }}": ":2: a name is a map",
     "a: 1\nb: *secret": ":2: this alias has no anchor",

@@ -35,8 +35,8 @@ Deno.test("a snapshot is refused with the export command of its store", () => {
   }
 });
 
-Deno.test("a Consul key with question marks in a row causes a warning, and other text beyond ASCII none", () => {
-  assertStringIncludes(read(Buffer.from(consul("caf??"))).warned, "may have lost characters");
+Deno.test("a Consul key with question marks in a row is refused, and other text beyond ASCII is not", () => {
+  assertThrows(() => read(Buffer.from(consul("caf??"))), ConfigurationError, "may have lost characters");
   for (const key of ["café", "日本", "├── a"]) {
     assertEquals(read(utf16(consul(key))), { pairs: [[key, ""]], warned: "" });
   }

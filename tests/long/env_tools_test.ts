@@ -9,6 +9,8 @@ import { randomEnvFile, readEnv } from "../support/env_files.ts";
 /** .ci/soak downloads this version. */
 const DOTENV = "npm:dotenv@18.0.10";
 const FILES = 300;
+/** The tools agree on these, but hardly with the author. */
+const LIKELY_MISTAKE = /not NAME=VALUE|only (in )?a shell|straight quotes|Windows path|ends at a #|goes on after/;
 const PYTHON = `import dotenv, json, logging
 logging.disable()
 files = [dotenv.dotenv_values(f"{n}.env") for n in range(${FILES})]
@@ -34,9 +36,9 @@ systemTest("a .env file that three tools read alike gets their values, and is ra
     if (!isDeepStrictEqual(python[index], parse(text))) continue;
     if (!isDeepStrictEqual(python[index], await readWithCompose(programs, `${index}.env`))) continue;
     agreed++;
-    const { values } = readEnv(text);
-    if (values === null) refused.push(text);
-    else assertEquals(values, python[index], JSON.stringify(text));
+    const { values, notes } = readEnv(text);
+    if (values !== null) assertEquals(values, python[index], JSON.stringify(text));
+    else if (!notes.some((note) => LIKELY_MISTAKE.test(note))) refused.push(text);
   }
   // The tools can agree by chance, as when a malformed line is replaced by a later one.
   assert(agreed > FILES / 3 && refused.length < agreed / 20, `of ${agreed} files, refused ${JSON.stringify(refused)}`);

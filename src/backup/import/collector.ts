@@ -20,7 +20,6 @@ export class Collector {
   readonly #lists = new Map<string, number>();
   #size = 0;
   #warnings = 0;
-  #hasLostText = false;
   readonly #errors: string[] = [];
 
   private constructor(
@@ -42,10 +41,9 @@ export class Collector {
     }
     if (keys.#warnings > MAX_WARNINGS) options.warn(`warning: and ${keys.#warnings - MAX_WARNINGS} more`);
     const kept = owned.move();
-    const hasLostText = keys.#hasLostText;
     const items = () => keys.#items();
     const lists = [...keys.#lists.keys()];
-    return { source, origin: {}, count, hasLostText, lists, items, [Symbol.dispose]: () => kept.dispose() };
+    return { source, origin: {}, count, lists, items, [Symbol.dispose]: () => kept.dispose() };
   }
 
   add(line: number, key: string, content: string | Uint8Array, flags = "0"): void {
@@ -67,16 +65,6 @@ export class Collector {
 
   warn(line: number, text: string): void {
     if (++this.#warnings <= MAX_WARNINGS) this.options.warn(`warning: ${this.#locate(line)}: ${text}`);
-  }
-
-  /**
-   * Warns that text may have been lost. The first such warning is shown even beyond `MAX_WARNINGS`, because it blocks
-   * `--delete`.
-   */
-  warnOfLoss(line: number, text: string): void {
-    if (this.#hasLostText) return this.warn(line, text);
-    this.#hasLostText = true;
-    this.options.warn(`warning: ${this.#locate(line)}: ${text}`);
   }
 
   /** Leaves out a key that the input names. */

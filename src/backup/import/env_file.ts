@@ -17,7 +17,6 @@ const VARIABLE = /\$\{\w+\}|\$[A-Za-z_{$]/g;
 const ESCAPE = /\\[^]/g;
 const ESCAPE_OR_VARIABLE = new RegExp(`${ESCAPE.source}|${VARIABLE.source}`, "g");
 const WINDOWS_PATH = /^([A-Za-z]:|\.\.?|%\w+%|\\\\[\w.-]+)\\[^\\]|\w\\r[a-z]/;
-const CUT = "ends at a # that seems to belong to a value: check the quotes";
 const NO_ASSIGNMENT =
   "this line is not NAME=VALUE: correct it, make it a comment with #, or add --format yaml or --format properties";
 const USE_LITERAL = "add --literal to keep such values as they are written";
@@ -49,7 +48,7 @@ class EnvFile {
   readonly #values = new Map<string, Assignment>();
   /** The error messages, by line number. */
   readonly #errors = new Map<number, string>();
-  /** Warnings about the value being read, for behaviour that may surprise its author. */
+  /** Warnings about the value being read, where it comes from or replaces another line. */
   readonly #remarks = new Set<string>();
   /** The last line where Node's dotenv could close a value in backticks. */
   readonly #lastBacktick: number;
@@ -70,9 +69,7 @@ class EnvFile {
       if (text === "" || text.startsWith("#")) continue;
       const [start = "", name] = ASSIGNMENT.exec(text) ?? [];
       if (name !== undefined) this.#assign(name, text.slice(start.length));
-      else if (BARE_NAME.test(text)) {
-        this.keys.warnOfLoss(this.#line, "this line is left out, because it has no =");
-      } else this.#errors.set(this.#line, NO_ASSIGNMENT);
+      else this.#errors.set(this.#line, NO_ASSIGNMENT);
     }
     for (const [line, problem] of this.#errors) this.keys.reject(line, problem);
     for (const [name, { line, value }] of this.#values) this.keys.add(line, name, value);
@@ -107,9 +104,7 @@ class EnvFile {
     }
     if (earlier?.isForgivable) this.#errors.delete(earlier.line);
     if (earlier && earlier.value !== next.value) this.#remarks.add(`replaces that of line ${earlier.line}`);
-    for (const remark of this.#remarks) {
-      this.keys[remark === CUT ? "warnOfLoss" : "warn"](line, `the value of ${name} ${remark}`);
-    }
+    for (const remark of this.#remarks) this.keys.warn(line, `the value of ${name} ${remark}`);
     this.#values.set(name, next);
   }
 
@@ -122,7 +117,7 @@ class EnvFile {
       throw new BadValue("has a \\' that is no escape in some programs: use double quotes", text);
     }
     if (!this.options.literal && /(?<!\\)\$\(/.test(text)) {
-      this.#remarks.add("keeps its $(…), which only a shell would run");
+      throw new BadValue("has a $(…), which only a shell would run: write out the result", text);
     }
     if (!isQuoted) return text.replace(VARIABLE, (found) => this.#expand(found, text));
     const escapes = Array.from(text.replaceAll("\\r\\n", "\\n").matchAll(ESCAPE), ([found]) => found[1]).join("");
@@ -132,8 +127,7 @@ class EnvFile {
       throw new BadValue("has a \\ that is no escape in some programs: use single quotes", text);
     }
     if (WINDOWS_PATH.test(text) && /[nr"\\$]/.test(escapes)) {
-      if (this.options.literal) return text;
-      this.#remarks.add(`looks like a Windows path, but has an escape such as \\n: ${USE_LITERAL}`);
+      throw new BadValue("looks like a Windows path, but has an escape such as \\n: use single quotes", text);
     }
     const resolve = (found: string) => found[0] === "$" ? this.#expand(found, text) : ESCAPES[found] ?? found;
     return text.replace(ESCAPE_OR_VARIABLE, resolve);
@@ -143,9 +137,11 @@ class EnvFile {
     const [start = ""] = written.split(/[ \t]#/, 1);
     const text = start.trim();
     const isCut = (quote: string) => text.split(quote).length % 2 === 0 && written.includes(quote, start.length);
-    if (isCut('"') || isCut("'")) this.#remarks.add(CUT);
-    if (/^[“”„‘’«]/.test(text)) this.#remarks.add(`keeps its ${text[0]}: to quote it, use straight quotes (' or ")`);
-    if (/\s\\$/.test(text)) this.#remarks.add("keeps its last \\, which only in a shell continues the line");
+    if (isCut('"') || isCut("'")) throw new BadValue("ends at a # that seems to belong to it: quote the whole value");
+    if (/^[“”„‘’«]/.test(text)) throw new BadValue(`begins with ${text[0]}: use straight quotes (' or ")`, text);
+    if (/\s\\$/.test(text)) {
+      throw new BadValue("ends with a \\, which continues a line only in a shell: quote it", text);
+    }
     if (text[0] === "`" && this.#line <= this.#lastBacktick) {
       throw new BadValue("begins with `, which some programs take for a quote: use ' instead", text);
     }
@@ -167,12 +163,7 @@ class EnvFile {
     // The quote may have been meant to open something, as in COLOR="#fff" after an unclosed value.
     const opensValue = parts.length > 0 && last[end - 1] === "=";
     const isCut = rest.includes(quote) && (rest[0] === "#" || opensValue);
-    // The programs agree on such a value only if it has no escaped quote.
-    const isDisputed = isCut && rest[0] === "#" && text.includes(`\\${quote}`);
-    if (end !== -1 && /^\s*($|#)/.test(rest) && !isDisputed) {
-      if (isCut) this.#remarks.add(CUT);
-      return text;
-    }
+    if (end !== -1 && /^\s*($|#)/.test(rest) && !isCut) return text;
     const problem = end === -1
       ? `has no closing ${quote}: add it`
       : `goes on after the ${quote} on line ${this.#line}: close each quote, and write \\" within double quotes`;

@@ -25,7 +25,8 @@ export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boole
       keys.refuse(entry.line, `${key} has no "flags". ${advice}`);
     }
     if (key.includes("??")) {
-      keys.warnOfLoss(entry.line, `${key} may have lost characters in a pipe of Windows PowerShell: if so, use cmd`);
+      const advice = "export it again in cmd or, if the key is right, remove it here and write it with kv put";
+      keys.reject(entry.line, `${key} may have lost characters in a pipe of Windows PowerShell: ${advice}`);
     }
     keys.add(entry.line, key, bytes, flags);
   }

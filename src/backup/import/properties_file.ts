@@ -25,7 +25,9 @@ export function readProperties(text: string, keys: Collector, options: DocumentO
   );
   for (const { line, key, value, written } of wanted) {
     const earlier = values.get(key);
-    if (/^[A-Za-z]:\\[^\\u]/.test(written)) keys.warn(line, `the path in ${key} loses its backslashes: double them`);
+    if (/^[A-Za-z]:\\[^\\u]/.test(written)) {
+      keys.reject(line, `the path in ${key} would lose its backslashes: double them`);
+    }
     if (earlier && earlier.value !== value) {
       keys.warn(line, `the value of ${key} replaces that of line ${earlier.line}`);
     }

@@ -135,6 +135,16 @@ class TreeBuilder {
     }
     if (event.type === EVENT_ID.SCALAR) {
       this.#advanceTo(event.valueStart);
+      const quoted = event.style === SCALAR_STYLE.DOUBLE_QUOTED
+        ? this.text.slice(event.valueStart, event.valueEnd)
+        : "";
+      // The parser would drop the empty line, which the standard keeps.
+      if (/\\\n[ \t]*\n/.test(quoted.replaceAll("\\\\", ""))) {
+        this.keys.refuse(
+          this.#line,
+          "this quoted text has an empty line after a \\: write it as \\n, or use a | block",
+        );
+      }
       const text = getScalarValue(this.text, event);
       this.#units += text.length;
       return { kind: "scalar", text, isPlain: event.style === SCALAR_STYLE.PLAIN && tag === "" };

@@ -33,9 +33,6 @@ export class Deletion {
     if (!this.#covered.startsWith(saved)) {
       this.#refuse(`${file.source} is an export of ${saved}, so --delete cannot apply to ${only}`, "Check the prefix");
     }
-    if (file.hasLostText) {
-      this.#refuse(`${file.source} has garbled or lost text, so --delete could remove the wrong keys`, "Correct it");
-    }
   }
 
   /** Call this before any write. Rejects with a `ConfigurationError` if the deletions cannot be meant. */
