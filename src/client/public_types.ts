@@ -43,6 +43,7 @@ export type { UpdateOptions } from "./api/options.ts";
 export type { CreateOutcome, FailureKind, QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
 export type { ValueChange } from "./calls/update.ts";
 export type { Answer, Arguments, Names } from "../machine/define/definition.ts";
+export type { HasParts, NonJsonParts, Received } from "../machine/define/json_types.ts";
 export type {
   CapacityReport,
   PeerReport,

@@ -40,3 +40,61 @@ export function tryParse(text: string): unknown {
     return null;
   }
 }
+
+/** Recognizes the `Object.prototype` of any realm, because Jest runs a program in one of its own. */
+export function isObjectPrototype(prototype: object | undefined): boolean {
+  return prototype === Object.prototype ||
+    (prototype?.constructor?.name === "Object" && Object.getPrototypeOf(prototype) === null);
+}
+
+/**
+ * Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another
+ * object. An answer may in turn enclose any item.
+ */
+const MAX_DEPTH = { value: 128, answer: 512 };
+
+/**
+ * Names the first part that JSON would silently alter, such as "NaN" or "a Map"; `null` if there is none. The value
+ * itself and its properties count as absent if they are `undefined`.
+ *
+ * An answer may also have the two parts that its type `Answer` shows as they arrive: `undefined` in a list, which
+ * becomes `null`, and an object with `toJSON`, such as a `Date`.
+ */
+export function findNonJson(value: unknown, kind: keyof typeof MAX_DEPTH = "value", depth = 0): string | null {
+  if (typeof value === "string" || typeof value === "boolean" || value === null || value === undefined) return null;
+  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
+  if (typeof value !== "object") return `a ${typeof value}`;
+  if (depth >= MAX_DEPTH[kind]) return `a cycle, or a part that is nested more than ${MAX_DEPTH[kind]} levels deep`;
+  if (kind === "answer" && "toJSON" in value && typeof value.toJSON === "function") {
+    const json: unknown = value.toJSON();
+    return json === null && Number.isNaN(value.valueOf?.()) ? "an invalid Date" : findNonJson(json, kind, depth + 1);
+  }
+  const isList = Array.isArray(value);
+  const prototype = Object.getPrototypeOf(value);
+  if (!isList && prototype !== null && !isObjectPrototype(prototype)) return `a ${prototype.constructor?.name}`;
+  for (const part of isList ? value : Object.values(value)) {
+    const found = isList && part === undefined && kind === "value" ? "undefined" : findNonJson(part, kind, depth + 1);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** Few texts have a number with 16 digits or an exponent, and only those need a closer look. */
+const LARGE_NUMBER = /(?:^|[\s[:,])-?\d(?:\d{15}|[\d.]*[eE])/;
+
+/**
+ * Returns whether parsing valid JSON would round a whole number, or turn a number into `Infinity`. A number passes if
+ * it would be written with the same digits again, as any from `JSON.stringify` is.
+ */
+export function roundsNumber(text: string): boolean {
+  if (!LARGE_NUMBER.test(text)) return false;
+  const withoutStrings = text.replace(/\\./g, "").replace(/"[^"]*"/g, "");
+  for (const [written] of withoutStrings.matchAll(/\d[\d.eE+-]*/g)) {
+    const number = Number(written);
+    if (number <= Number.MAX_SAFE_INTEGER) continue;
+    if (number === Infinity) return true;
+    const digits = number.toExponential().replace(/\.|e.*/g, "");
+    if (/^\d+$/.test(written) && written !== digits.padEnd(written.length, "0")) return true;
+  }
+  return false;
+}

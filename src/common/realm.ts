@@ -6,9 +6,3 @@ export function isPromise(value: unknown): value is Promise<unknown> {
   if (value instanceof Object) return value instanceof Promise;
   return typeof value === "object" && Object.prototype.toString.call(value) === "[object Promise]";
 }
-
-/** Recognizes the `Object.prototype` of any realm. */
-export function isObjectPrototype(prototype: object | undefined): boolean {
-  return prototype === Object.prototype ||
-    (prototype?.constructor?.name === "Object" && Object.getPrototypeOf(prototype) === null);
-}

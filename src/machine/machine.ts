@@ -108,6 +108,7 @@ export type * from "./define/definition.ts";
 export type * from "./define/collection_types.ts";
 export type * from "./actions/definition.ts";
 export type * from "./define/option_types.ts";
+export type * from "./define/json_types.ts";
 export { action } from "./actions/declaration.ts";
 export { claimActions } from "./actions/testing.ts";
 export { collectionsOf, enforceLimits } from "./define/standalone.ts";
@@ -158,8 +159,9 @@ export function machine<
   Actions = unknown,
   CommandName extends PropertyKey = never,
   QueryName extends PropertyKey = never,
+  Later = unknown,
 >(
-  definition: types.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName>,
+  definition: types.MachineDefinition<S, Calls, Asks, Actions, CommandName, QueryName, Later>,
 ): types.KeyedMachineClass<
   S,
   types.CallSignatures<types.InferredCalls<Calls, CommandName>>,

@@ -83,8 +83,6 @@ export interface Refusal {
 const MARK: unique symbol = Symbol.for("paxos.refusal") as never;
 
 interface Mark extends Omit<Refusal, "text"> {
-  /** The value that `data` encodes, for `sim` to check. */
-  readonly original?: unknown;
   /** For a mistake in the machine's code: the text without the data that it quotes. */
   readonly redactedText?: string;
 }

@@ -32,12 +32,6 @@ export interface CommandPlace {
    * @internal
    */
   readonly random?: () => number;
-  /**
-   * Shows `sim` a result before it becomes JSON.
-   *
-   * @internal
-   */
-  readonly onResult?: (name: string, result: unknown) => void;
 }
 
 /** The property of a machine without a cluster that holds the place of its next call. */

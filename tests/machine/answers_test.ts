@@ -1,6 +1,4 @@
 // The `kind` and `data` of failed commands and queries.
-import { AlteredResults } from "../../src/cli/sim/altered_results.ts";
-import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { CallError, PaxosClient } from "../../src/client/client.ts";
 import { judgeProposed, judgeValue, kindOf } from "../../src/client/transport/answers.ts";
 import { collection, machine, Refusal, withSchema } from "../../src/machine/machine.ts";
@@ -9,7 +7,6 @@ import { jsonBytes, MAX_CACHED_REFUSAL_BYTES, MAX_REFUSAL_DATA_BYTES } from "../
 import { refusalOf } from "../../src/machine/run/machine_errors.ts";
 import type { Commit } from "../../src/store/operations.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
-import { withoutStackTraces } from "../support/stack_traces.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { TestTokens } from "../server/http/access.ts";
@@ -33,7 +30,7 @@ const calls = {
   },
   checked: withSchema(NEVER, () => {}),
   broken: () => JSON.parse("{"),
-  waits: () => Promise.resolve(),
+  waits: (): unknown => Promise.resolve(),
   long: () => refuse(null, `${LONGEST}x`),
   bigint: () => refuse(null, 1n),
 };
@@ -155,29 +152,6 @@ Deno.test("a unit test sees the data, and a node recognizes the Refusal of anoth
   assertThrows(() => machine.do("long"), Error, "takes 4001 bytes, and 4000 is the limit");
   const foreign = Object.assign(new Error("taken"), { [Symbol.for("paxos.refusal")]: { code: "machine", data: "1" } });
   assertEquals(refusalOf(foreign), { code: "machine", text: "taken", data: "1" });
-});
-
-Deno.test("the dry run warns of each result and Refusal that JSON alters", () => {
-  using _ = withoutStackTraces();
-  const Machine = machine({
-    name: "odd",
-    collections: {},
-    commands: { map: () => [new Map()], nan: () => refuse(null, NaN), fine: () => ({ a: undefined }), nothing() {} },
-    queries: {
-      set: (_, show: string) => show === "gala" ? new Set() : null,
-      date: () => refuse(null, new Date(0)),
-      guessed: (_, count: number) => count * 2,
-    },
-    sample: (random) => [["map", "nan", "fine", "nothing"][Math.floor(random() * 4)], { show: "gala" }] as never,
-  });
-  const altered = new AlteredResults();
-  assertEquals(dryRun(() => new Machine(), undefined, altered).mistake, null);
-  assertEquals([...altered.warnings.values()].map((text) => text.split(",")[0]).sort(), [
-    "warning: a Refusal of nan contains NaN",
-    "warning: a Refusal of the query date contains a Date",
-    "warning: the result of map contains a Map",
-    "warning: the result of the query set contains a Set",
-  ]);
 });
 
 systemTest("the client, its relay, HTTP and the command line show kind and data, but only to the caller", async () => {

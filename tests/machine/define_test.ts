@@ -27,9 +27,7 @@ const Lottery = machine({
     clear({ names }) {
       for (const [name] of names.scan()) names.delete(name);
     },
-    async wait() {
-      await Promise.reject(new Error("nobody hears this"));
-    },
+    wait: (): unknown => Promise.reject(new Error("nobody hears this")),
   },
   queries: {
     has: ({ names }, name: string) => names.get(name) ?? false,

@@ -175,12 +175,11 @@ Deno.test("an idempotency key distinguishes large integers that parse to the sam
   assertEquals(send('{"a":9007199254740992,"b":-1000000000000000000001}').code, "key_reused");
 });
 
-Deno.test("a stored answer without a hash of the exact digits matches every number that parses the same", () => {
+Deno.test("a stored answer is found by the hash with which it was saved", () => {
   const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
   const rows = { get: (key: string) => [key, kept] } as never;
   const answers = new KeptAnswers(rows, 1_000_000, () => TTL_MS, programOf(new (till())())!);
   const screen = (digits: string) => answers.screen(new Call("command", `["tick",${digits}]`));
-  assertEquals(screen("9007199254740993")?.result, "1");
   assertEquals(screen("9007199254740992")?.result, "1");
   assertEquals(screen("9007199254740994")?.failure?.code, "key_reused");
 });

@@ -82,7 +82,7 @@ Deno.test("an invalid timer refuses the command that schedules it", () => {
   assertThrows(() => late.do("set", [60_000 - START_MS, "ring"]), Error, "the time of a timer is 60000: use Unix");
   assertThrows(schedule(1e15, "ring"), Error, "use Unix milliseconds");
   assertThrows(schedule(1, "wring"), Error, "is no command of this machine");
-  assertThrows(schedule(1, "ring", new Map()), Error, "cannot store a Map");
+  assertThrows(schedule(1, "ring", new Map()), Error, "the argument of a timer or action contains a Map");
   assertThrows(schedule(1, "ring", "x".repeat(10_000)), Error, "more than 10000 bytes");
 });
 

@@ -5,7 +5,6 @@ import { excerpt } from "../../protocol/describe_messages.ts";
 import type { Replicable } from "../../machine/program.ts";
 import { actionSamples } from "../../sim/storms/action_samples.ts";
 import { LONGEST_PAUSE, PAUSES, WORKERS } from "./steps.ts";
-import type { AlteredResults } from "./altered_results.ts";
 import { boundSampleOf, definitionOf } from "./machine_definition.ts";
 import { DeployCheck } from "./deploy_check.ts";
 import type { Diagnosis, Failure } from "./diagnosis.ts";
@@ -37,7 +36,6 @@ export interface DryRunResult {
 export function dryRun(
   createMachine: () => Replicable,
   createDeployed?: () => Replicable,
-  altered?: AlteredResults,
   writes?: FailedWrites,
   deployCheck: DeployCheck | undefined = createDeployed && new DeployCheck(createMachine, createDeployed),
   rounds: readonly number[] = ROUNDS,
@@ -47,7 +45,7 @@ export function dryRun(
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition.commands).map((name) => [name, newTally()]));
   const isGuessed = !definition.hasSample;
-  const createPair = () => new ReplicaPair(createMachine, createDeployed, altered, writes, deployCheck);
+  const createPair = () => new ReplicaPair(createMachine, createDeployed, writes, deployCheck);
   const deployed = createDeployed && definitionOf(createDeployed());
   const oldCall = createDeployed && boundSampleOf(createDeployed());
   const hasActions = actionSamples({ createMachine }).length > 0;
@@ -57,7 +55,7 @@ export function dryRun(
     const failure = shrink(createPair, commands, found);
     if (failure.migrated === undefined) return failure;
     // The deploy is to blame only if the new build alone passes rounds that are as long.
-    const alone = dryRun(createMachine, undefined, undefined, undefined, undefined, rounds.filter((n) => n <= length));
+    const alone = dryRun(createMachine, undefined, undefined, undefined, rounds.filter((n) => n <= length));
     return alone.states ? { ...failure, why: oldDataAdvice(failure, alone.states, definition, deployed!) } : failure;
   };
   for (const [round, length] of rounds.entries()) {
@@ -85,7 +83,6 @@ export function dryRun(
       const shrunk = failureOf(commands, mistake, length);
       return { mistake: shrunk, isGuessed: isGuessed && !shrunk.failsForAnyArgument, tallies };
     }
-    pair.tryQueries(commands);
     states.push(pair.state);
   }
   return { mistake: null, isGuessed: false, tallies, states };

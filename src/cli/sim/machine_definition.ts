@@ -2,12 +2,11 @@
 import { synchronous } from "../../machine/define/calls.ts";
 import type { MachineDefinition, Schema } from "../../machine/machine.ts";
 import { programOf, type Replicable } from "../../machine/program.ts";
-import { bind, Call } from "../../machine/run/call.ts";
+import { bind, Call, withoutUndefined } from "../../machine/run/call.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {
   readonly commands: object;
-  readonly queries: object;
   readonly version: number;
   /** The names under which the collections are stored. */
   readonly storedNames: readonly string[];
@@ -22,8 +21,7 @@ export interface TestedDefinition {
 interface UserDefinition {
   readonly version: number;
   readonly commands: object;
-  readonly queries?: object;
-  sample?(random: () => number, collections: unknown): unknown;
+  sample?(random: () => number, collections: unknown): readonly unknown[];
   check?(collections: unknown): unknown;
 }
 
@@ -32,18 +30,17 @@ const GUESSES = [undefined, "a", "b", 1, 2, -1];
 
 export function definitionOf(machine: Replicable): TestedDefinition {
   const definition: UserDefinition = Object(machine).definition;
-  const { commands, queries = {}, version } = definition;
+  const { commands, version } = definition;
   const names = Object.keys(commands);
   const pick = <T>(random: () => number, list: readonly T[]) => list[Math.floor(random() * list.length)];
   return {
     commands,
-    queries,
     version,
     storedNames: programOf(machine)!.collections!,
     hasSample: definition.sample !== undefined,
     sample: (random, collections) => {
       const guess = [pick(random, names), pick(random, GUESSES)];
-      return JSON.stringify(definition.sample?.(random, collections) ?? guess.filter((part) => part !== undefined));
+      return JSON.stringify(withoutUndefined(definition.sample?.(random, collections) ?? guess));
     },
     check: (collections) => {
       const result = synchronous("check", definition.check?.(collections), "check");

@@ -47,11 +47,6 @@ export class Replica {
     }
   }
 
-  read(query: string, place: CommandPlace): string | null {
-    this.#machine[PLACE] = place;
-    return this.#machine.read(query);
-  }
-
   /** Runs the pending migrations from this place on, and returns the next instance. Throws if one fails. */
   runMaintenance({ instanceNumber, now }: CommandPlace): number {
     for (let call = this.nextTimer(-Infinity); call !== undefined; call = this.nextTimer(-Infinity)) {

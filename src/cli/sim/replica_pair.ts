@@ -2,12 +2,11 @@ import { formatCommand } from "../../store/entry_text.ts";
 import { bulkLimitMs, describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
 import type { Replicable } from "../../machine/program.ts";
 import { type Outcome, PAUSES, runWorker, WORKERS } from "./steps.ts";
-import { markOf, OVERLONG_ADVICE } from "../../store/refusals.ts";
+import { OVERLONG_ADVICE } from "../../store/refusals.ts";
 import { utf8Bytes } from "../../store/limits.ts";
 import type { Applied } from "../../store/state_machine.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../machine/run/call_names.ts";
-import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import type { DeployCheck } from "./deploy_check.ts";
 import { accidentalRefusal, CHECK_FAILED, type Diagnosis, libraryRefusal, timerRule } from "./diagnosis.ts";
@@ -49,7 +48,6 @@ export class ReplicaPair {
   constructor(
     readonly createMachine: () => Replicable,
     createDeployed: () => Replicable = createMachine,
-    private readonly altered?: AlteredResults,
     private readonly writes: FailedWrites = new FailedWrites(),
     private readonly deployCheck?: DeployCheck,
   ) {
@@ -115,19 +113,6 @@ export class ReplicaPair {
   /** The number of commands and timers so far. */
   get count(): number {
     return this.#count;
-  }
-
-  /** Checks the results of the queries on a copy of the state, which these commands have built. */
-  tryQueries(commands: readonly string[]): void {
-    const names = Object.keys(this.#definition.queries);
-    if (this.isOld || names.length === 0) return;
-    const copy = this.#restarted(this.#state);
-    this.altered?.tryQueries(copy, names, commands, { instanceNumber: this.#count + 1, position: 0, now: this.#now });
-  }
-
-  /** Nobody gets the result of a timer. */
-  #checkResult({ kind }: SingleCall, subject: string, value: unknown): void {
-    if (kind === "command" && !this.isOld) this.altered?.check(subject, value, !this.#definition.hasSample);
   }
 
   /** Migrates the data once, as a proposer does, and restarts both replicas with the new build. */
@@ -199,7 +184,6 @@ export class ReplicaPair {
     }
     if (this.isOld) return null;
     const name = nameOf(new Call("command", command));
-    this.#checkResult(call, `a Refusal of ${name}`, markOf(restarted.thrown).original);
     if (call.kind !== "command" && other.refusal !== null) {
       return ofWrite ?? { what: other.response, why: timerRule(other.state !== before) };
     }
@@ -216,8 +200,7 @@ export class ReplicaPair {
 
   /** Returns `null` if the call has exceeded its time limit. */
   #apply(replica: Replica, call: SingleCall): (Outcome & { readonly state: string }) | null {
-    const onResult = (name: string, result: unknown) => this.#checkResult(call, `the result of ${name}`, result);
-    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now, onResult };
+    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     this.writes.unfinished = null;
     let outcome: Applied = { applied: false };
     const run = () => endsInTime(replica.timeLimitMs, () => outcome = replica.apply(call, place));

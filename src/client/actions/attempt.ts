@@ -4,7 +4,8 @@ import type { HeldClaim } from "./claim_keeper.ts";
 import type { RunningAttempt } from "./types.ts";
 import { type AttemptEnd, isResultCall, MAX_ACTION_ERROR } from "../../machine/actions/worker_protocol.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
-import { fromJson } from "../../common/json.ts";
+import { findNonJson, fromJson } from "../../common/json.ts";
+import { withoutUndefined } from "../../machine/run/call.ts";
 
 export type Handler = (argument: unknown, attempt: RunningAttempt) => unknown;
 
@@ -50,12 +51,10 @@ function unrecordable(reason: string): AttemptEnd {
 /** `commands` is absent if the worker has only the machine's type. */
 export function endWithResult(result: unknown, commands: object | undefined): AttemptEnd {
   if (result === undefined || result === null) return {};
-  let text: string;
-  try {
-    text = JSON.stringify(result) ?? "null";
-  } catch {
-    return unrecordable("it is not JSON");
-  }
+  const call = Array.isArray(result) ? withoutUndefined(result) : result;
+  const part = findNonJson(call);
+  if (part !== null) return unrecordable(`it contains ${part}: return nothing, or a command in plain JSON`);
+  const text = JSON.stringify(call);
   if (utf8Bytes(text) > MAX_TIMER_BYTES) return unrecordable(`it takes more than ${MAX_TIMER_BYTES} bytes`);
   // The copy is safe from later changes.
   const command: unknown = fromJson(text);

@@ -1,7 +1,7 @@
 // Implements `client.connect`: checks and encodes each call, binds it to a version, and throws if it fails.
 import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
 import type { CallTable } from "../../machine/program.ts";
-import { bind } from "../../machine/run/call.ts";
+import { argumentError, bind, withoutUndefined } from "../../machine/run/call.ts";
 import { fromJson } from "../../common/json.ts";
 import type { Handler } from "../actions/attempt.ts";
 import type { WorkOptions } from "../actions/types.ts";
@@ -66,11 +66,11 @@ export class MachineConnection {
 
   readonly do = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
     const { idempotencyKey, version = this.#version } = given[1] as typeof NO_OPTIONS ?? NO_OPTIONS;
-    const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version);
+    const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version) ?? argumentError(given[0]);
     if (reason !== null) throw callErrorOf(name, { ...WRONG_COMMAND, reason });
     const own = withOwn(this.#options, given[1]);
     const options = (idempotencyKey ?? null) === null ? own : { ...own, ...idempotencyOptions(idempotencyKey!) };
-    const text = this.#encode("commands", name, given, version);
+    const text = this.#encode("commands", name, given[0], version);
     let outcome;
     this.#sender.openCalls++;
     try {
@@ -92,9 +92,9 @@ export class MachineConnection {
 
   readonly ask = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
     const { version = this.#version, atLeast } = given[1] as QueryOptions ?? NO_OPTIONS;
-    const reason = optionsError(given, QUERY_OPTIONS) ?? versionError(version);
+    const reason = optionsError(given, QUERY_OPTIONS) ?? versionError(version) ?? argumentError(given[0]);
     if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
-    const key = this.#encode("queries", name, given, version);
+    const key = this.#encode("queries", name, given[0], version);
     let found;
     this.#sender.openCalls++;
     try {
@@ -122,13 +122,13 @@ export class MachineConnection {
     argument: unknown,
     { signal, version = this.#version }: WatchOptions & MachineOptions,
   ): AsyncGenerator<unknown, void, void> {
-    // The version may come from a web page, so an invalid one is the caller's mistake, as in `do` and `ask`.
-    const reason = versionError(version);
-    if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
     if ((argument as WatchOptions | undefined)?.signal instanceof AbortSignal) {
       throw new TypeError("watch takes its options third: pass undefined first, if the query has no argument");
     }
-    const key = this.#encode("queries", name, argument === undefined ? [] : [argument], version);
+    // The version may come from a web page, so an invalid one is the caller's mistake, as in `do` and `ask`.
+    const reason = versionError(version) ?? argumentError(argument);
+    if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
+    const key = this.#encode("queries", name, argument, version);
     try {
       for await (const { value } of this.#sender.watch(key, { ...this.#options, ...(signal && { signal }) })) {
         yield fromJson(value ?? "null");
@@ -140,10 +140,8 @@ export class MachineConnection {
     }
   }
 
-  /** An `undefined` before the options stands for no argument. Alone, it is an argument, which JSON makes `null`. */
-  #encode(table: CallTable, name: string, given: readonly unknown[], version: number): string {
-    const hasArgument = given.length === 1 || given[0] !== undefined;
-    const text = JSON.stringify(hasArgument ? [name, given[0]] : [name]);
+  #encode(table: CallTable, name: string, argument: unknown, version: number): string {
+    const text = JSON.stringify(withoutUndefined([name, argument]));
     if (isBuiltIn(name)) return text;
     return bind(text, { since: unchangedSince(this.#definition?.calls ?? {}, table, name, version), version });
   }

@@ -1,3 +1,4 @@
+import { withoutUndefined } from "../run/call.ts";
 import { type AttemptEnd, type Claim, endAfterError, MAX_ACTION_BATCH } from "./worker_protocol.ts";
 import type { Commands, Names, Queries } from "../define/definition.ts";
 import type { KeyedInstance, Schema } from "../define/collection_types.ts";
@@ -55,7 +56,7 @@ export function claimActions<
       argument: argument as never,
       attempt,
       attempts,
-      finish: (command) => end({ command }),
+      finish: (command) => end({ command: command && withoutUndefined(command) }),
       fail: (error) => end(endAfterError(error)),
     };
   });

@@ -1,12 +1,13 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { CommandPlace } from "../../store/state_machine.ts";
-import { tryParse } from "../../common/json.ts";
+import { roundsNumber, tryParse } from "../../common/json.ts";
 import { type AnswerTaker, withoutArgument } from "../run/call.ts";
 import { invalidArgument, machineFailure, RefusalError, usageHint } from "../../store/refusals.ts";
 import type { SingleCall } from "../../store/operations.ts";
 import { MAX_MACHINE_RESULT_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./collection_types.ts";
+import { checkedJson } from "./plain_json.ts";
 import { Random } from "./random.ts";
 import { isPromise } from "../../common/realm.ts";
 
@@ -27,12 +28,21 @@ export function parseCommands(
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
   const calls = (isList ? json : [json]) as Call[];
   for (const call of calls) validateCall("command", call, value, names);
+  refuseRounding(value);
   return { calls, isList };
 }
 
 /** Returns the query that a key contains. Throws if it does not exist. */
 export function parseQuery(key: string, names: readonly string[]): Call {
-  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names);
+  const call = validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names);
+  refuseRounding(key);
+  return call;
+}
+
+/** Throws if parsing the text of a call alters a number. */
+export function refuseRounding(text: string): void {
+  if (!roundsNumber(text)) return;
+  throw invalidArgument("the argument has a number above 2^53 that would be rounded: send it as a string");
 }
 
 function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
@@ -77,17 +87,17 @@ export class Handlers {
     const context = Object.assign(momentAt(place), { timers });
     const results: unknown[] = [];
     for (const [name, argument] of calls) {
-      results.push(synchronous(name, this.#commands[name]!(state, argument, context)));
+      const result = synchronous(name, this.#commands[name]!(state, argument, context));
+      // Nobody gets the result of a timer.
+      results.push(command.kind === "command" ? checkedJson("the answer", result, "answer") : null);
     }
-    if (place.onResult) calls.forEach(([name], index) => place.onResult!(name, results[index]));
     return withinResultLimit(JSON.stringify(isList ? results : results[0]));
   }
 
   query(state: unknown, key: string, place: CommandPlace, taker?: AnswerTaker): string | null {
     const [name, argument] = parseQuery(key, this.names.queries);
     const result = synchronous(name, this.#queries[name]!(state, argument, momentOfQuery(place)), "query");
-    place.onResult?.(name, result);
-    return taker?.take(result) ? null : JSON.stringify(result) ?? null;
+    return taker?.take(result) ? null : JSON.stringify(checkedJson("the answer", result, "answer")) ?? null;
   }
 }
 

@@ -1,3 +1,4 @@
+import type { JsonArgument } from "./json_types.ts";
 import type { Arguments, Commands, Machine, Moment, Names, Queries } from "./definition.ts";
 import type { ActionArgument } from "../actions/definition.ts";
 import type { StandardSchema } from "./schema.ts";
@@ -189,18 +190,22 @@ export interface Timers {
    *
    * @throws {Error} If `at` looks like a delay, the command is unknown, or the argument is too large or not JSON.
    */
-  schedule(at: number, name: string, argument?: unknown): string;
+  schedule<Given extends [argument?: unknown], Later = unknown>(
+    at: number,
+    name: string,
+    ...argument: Given & JsonArgument<Given[0], Later>
+  ): string;
   /** Removes a waiting timer or an unfinished action, and returns whether there was one. */
   cancel(id: string | undefined): boolean;
 }
 
 /** The {@link Timers} of a machine with these `actions`. They check the argument of an action. */
 export type TimersWith<Actions> = [Names<Actions>] extends [never] ? Timers : Pick<Timers, "cancel"> & {
-  schedule<Name extends string>(
+  schedule<Name extends string, Given extends [argument?: unknown] = [argument?: unknown], Later = unknown>(
     at: number,
     name: Name,
     ...argument: Name extends keyof Actions ? Arguments<(_: unknown, argument: ActionArgument<Actions[Name]>) => void>
-      : [argument?: unknown]
+      : Given & JsonArgument<Given[0], Later>
   ): string;
 };
 

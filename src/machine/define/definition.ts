@@ -1,4 +1,5 @@
 // The types of calls, and of a machine without a cluster.
+import type { Received } from "./json_types.ts";
 import type { Replicable } from "../program.ts";
 
 /**
@@ -44,9 +45,9 @@ export type Arguments<Call> = Call extends (...all: infer All) => unknown
   : []
   : never;
 
-/** The result type of a command or query. `undefined` becomes `null`. */
+/** The result type of a command or query. `undefined` becomes `null`, also in a list, and a `Date` text. */
 export type Answer<Call> = Call extends (...all: never) => infer Result
-  ? Result extends undefined | void ? null : Result
+  ? Result extends undefined | void ? null : Received<Result, Call>
   : never;
 
 /** The names in `Calls`, which is a machine's `commands` or `queries`. A machine without queries has none. */

@@ -1,7 +1,7 @@
 // Finds the fields of a value that a schema ignores. Most libraries strip unknown fields, and the standard cannot
 // describe a schema. A field that the output lacks may also have been renamed by a transform, so the value is validated
 // again with that field spoilt: the schema ignores the field if that makes no difference.
-import { isObjectPrototype } from "../../common/realm.ts";
+import { isObjectPrototype } from "../../common/json.ts";
 import { type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
 
 type Field = readonly (string | number)[];

@@ -1,8 +1,7 @@
 // Checks an item against the schemas of its collection. A schema only checks: storing its output would drop the fields
 // that a newer release has written. So an item fits only if the output adds and changes nothing, or the code would see
 // something other than its types say.
-import { fromJson } from "../../common/json.ts";
-import { isObjectPrototype } from "../../common/realm.ts";
+import { fromJson, isObjectPrototype } from "../../common/json.ts";
 import { decodeKey } from "./key_encoding.ts";
 import type { Misfit } from "./misfits.ts";
 import { formatPath, type Path, type StandardSchema, validate } from "./schema.ts";

@@ -1,4 +1,5 @@
 // The types that `machine` infers from its options.
+import type { JsonMembers } from "./json_types.ts";
 import type { Arguments, Commands, Moment, Queries } from "./definition.ts";
 import type {
   CallConversion,
@@ -67,17 +68,18 @@ export interface MachineDefinition<
   Actions = unknown,
   CommandName extends PropertyKey = never,
   QueryName extends PropertyKey = never,
+  Later = never,
 > {
   /** The machine's name, which must be the same on all nodes. */
   readonly name: string;
   /** The data, each part declared with `collection`. It starts empty. */
-  readonly collections: S;
+  readonly collections: S & NoInfer<JsonMembers<S, Later>>;
   /** The side effects that commands can schedule, each declared with `action`. */
-  readonly actions?: Actions;
+  readonly actions?: Actions & NoInfer<JsonMembers<Actions, Later>>;
   /** The functions that change the collections. One that throws changes nothing. */
-  readonly commands: Calls & InferNames<CommandName>;
+  readonly commands: Calls & InferNames<CommandName> & NoInfer<JsonMembers<Calls, Later>>;
   /** The functions that read the collections. */
-  readonly queries?: Asks & InferNames<QueryName>;
+  readonly queries?: Asks & InferNames<QueryName> & NoInfer<JsonMembers<Asks, Later>>;
   /**
    * The commands that the cluster runs periodically, without an argument. Each is due whenever `now` reaches a multiple
    * of `everyMs`, so `{ report: { everyMs: 86_400_000 } }` runs `report` at midnight UTC.

@@ -1,6 +1,7 @@
 import { fromJson } from "../../common/json.ts";
 import { MAX_REFUSAL_DATA_BYTES, utf8Bytes } from "../../store/limits.ts";
 import { machineFailure, markRefusal, REFUSALS } from "../../store/refusals.ts";
+import { checkedJson } from "./plain_json.ts";
 
 /**
  * Refuses a command or query with data for the caller, whose error or outcome then has `kind: "refusal"` and this
@@ -34,8 +35,7 @@ export class Refusal extends Error {
   /**
    * `message` becomes the `message` of the caller's error, or the `reason` of its outcome.
    *
-   * @throws If the message is no string, or the data takes more than 4,000 bytes as JSON, or contains a cycle or a
-   * `bigint`.
+   * @throws If the message is no string, or the data is not JSON, or takes more than 4,000 bytes.
    */
   constructor(data: unknown, message: string = REFUSALS.noReason().text) {
     super(message);
@@ -47,17 +47,12 @@ export class Refusal extends Error {
     this.name = "Refusal";
     const json = encode(data);
     this.data = fromJson(json);
-    markRefusal(this, { code: "machine", data: json, original: data });
+    markRefusal(this, { code: "machine", data: json });
   }
 }
 
 function encode(data: unknown): string {
-  let json: string;
-  try {
-    json = JSON.stringify(data) ?? "null";
-  } catch {
-    throw machineFailure("the data of a Refusal cannot be written as JSON: check it for a cycle or a bigint");
-  }
+  const json = JSON.stringify(checkedJson("the data of a Refusal", data, "answer")) ?? "null";
   const bytes = utf8Bytes(json);
   if (bytes <= MAX_REFUSAL_DATA_BYTES) return json;
   throw machineFailure(

@@ -6,6 +6,7 @@ import { describeThrown } from "../run/machine_errors.ts";
 import { invalidArgument, quote } from "../../store/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import type { Catalog } from "./catalog.ts";
+import { refuseRounding } from "./calls.ts";
 import { checkItem } from "./collection.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
@@ -55,6 +56,7 @@ export function isEncoded(id: string): boolean {
 }
 
 function normalized(value: string): string {
+  refuseRounding(value);
   try {
     return toJson(fromJson(value));
   } catch {

@@ -5,12 +5,12 @@ import { createProgram } from "./create_program.ts";
 import { Commits, refusalOfWrite } from "../run/commands/commits.ts";
 import { MachineData } from "../run/machine_data.ts";
 import { PROGRAM, type Program, type Replicable } from "../program.ts";
-import { Call, isQuery } from "../run/call.ts";
+import { argumentError, Call, isQuery, withoutUndefined } from "../run/call.ts";
 import { timersIn } from "../timers/timer_rows.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_UPDATE_BYTES, queryTooLong } from "../../store/limits.ts";
 import { describeThrown, refusalOf } from "../run/machine_errors.ts";
 import { type Applied, type Command, type CommandPlace, PLACE } from "../../store/state_machine.ts";
-import { RefusalError, REFUSALS } from "../../store/refusals.ts";
+import { invalidArgument, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { revisionAt, type Row } from "../../store/steps.ts";
 import { Store } from "../../store/store.ts";
 import { Catalog } from "./catalog.ts";
@@ -52,13 +52,13 @@ export class StandaloneMachine implements Replicable {
   }
 
   do(...call: unknown[]): unknown {
-    const value = JSON.stringify(call);
+    const value = encodeCall(call);
     if (this.hasNodeLimits) checkCommand(value);
     return fromJson(this.runOrThrow({ kind: "command", session: NO_SESSION, text: value }) ?? "null");
   }
 
   ask(...call: unknown[]): unknown {
-    const query = JSON.stringify(call);
+    const query = encodeCall(call);
     if (this.hasNodeLimits) checkQuery(query);
     const answer = this.read(query);
     if (this.hasNodeLimits) checkAnswer(answer);
@@ -186,6 +186,12 @@ export class StandaloneMachine implements Replicable {
   restore(rows: unknown): void {
     this.#store.rows.load(rows as readonly Row[]);
   }
+}
+
+function encodeCall(call: readonly unknown[]): string {
+  const problem = argumentError(call[1]);
+  if (problem !== null) throw invalidArgument(problem);
+  return JSON.stringify(withoutUndefined(call));
 }
 
 // The limits that clients and nodes check around a call. A machine checks all others itself.

@@ -1,11 +1,10 @@
 // An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. The
 // length tells apart two items whose entries differ only in where the index key ends.
-import { fromJson } from "../../common/json.ts";
+import { findNonJson, fromJson } from "../../common/json.ts";
 import type { Key } from "../define/collection_types.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
 import { synchronous } from "../define/calls.ts";
-import { findNonJson } from "../define/plain_json.ts";
 import type { IndexReader } from "../program.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import { Refusal } from "../define/refusal.ts";
@@ -30,7 +29,7 @@ function isIndexPart(part: unknown): boolean {
 /** JSON would show a `Date` as text, and `NaN` as `null`. */
 function describeInvalid(parts: unknown): string {
   const describe = (part: unknown): string =>
-    Array.isArray(part) ? "a list" : findNonJson(part) ?? JSON.stringify(part);
+    Array.isArray(part) ? "a list" : findNonJson(part) ?? String(JSON.stringify(part));
   return Array.isArray(parts) ? `[${parts.map(describe).join(",")}]` : describe(parts);
 }
 

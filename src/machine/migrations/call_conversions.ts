@@ -1,4 +1,5 @@
 import { type Call, parseCommands, parseQuery, synchronous, withinResultLimit } from "../define/calls.ts";
+import { checkedJson } from "../define/plain_json.ts";
 import type { CallConversion, Schema } from "../define/collection_types.ts";
 import type { KeyedDefinition } from "../define/option_types.ts";
 import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
@@ -27,6 +28,7 @@ function convertPart(conversions: readonly CallConversion[], part: "argument" | 
   return conversions.reduce((value, { [part]: convert }) => {
     if (convert === undefined) return value;
     const converted = synchronous(`the conversion of an ${part}`, convert(value as never), "call");
+    checkedJson(`the converted ${part}`, converted, part === "answer" ? part : "value");
     if (converted !== undefined) return fromJson(JSON.stringify(converted));
     if ((value ?? null) === null) return undefined;
     throw machineFailure(`the conversion of an ${part} has returned nothing: return the ${part}, or null`);

@@ -7,6 +7,7 @@ import { encodeKey } from "../define/key_encoding.ts";
 import { toJson } from "../define/plain_json.ts";
 import { standaloneOf } from "../define/standalone.ts";
 import { actionId, newAction } from "../actions/lifecycle.ts";
+import { withoutUndefined } from "../run/call.ts";
 import { addAction } from "../actions/rows.ts";
 
 /** The data of an earlier version, for {@link migrate}. */
@@ -35,8 +36,9 @@ export function migrate<M extends Replicable>(machine: M, { version, items = {},
     for (const [key, value] of pairs) rows.set(`${MACHINE_PREFIX}${storedName}/${encodeKey(key)}`, toJson(value));
   }
   const { actions } = own.catalog.calls;
-  for (const [at, ...call] of timers) {
-    const policy = actions.get(call[0]);
+  for (const [at, name, argument] of timers) {
+    const call = withoutUndefined([name, argument]);
+    const policy = actions.get(name);
     if (policy !== undefined) {
       const text = withVersion(toJson(call), call.length > 1, version);
       const id = actionId({ instanceNumber: 0, position: 0, now: at }, rows.size, text);

@@ -1,4 +1,5 @@
 // The table of the calls that every machine has besides its own. They run in a workspace, like the machine's own calls.
+import { refuseRounding } from "../define/calls.ts";
 import type { Program } from "../program.ts";
 import { setRecurrences } from "../timers/recurrences.ts";
 import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/timer_calls.ts";
@@ -122,10 +123,11 @@ export function runsInFullStore(call: Call): boolean {
 /** Returns the result as JSON. */
 export function runBuiltIn(
   { run }: BuiltIn,
-  { argument }: Call,
+  { argument, text }: Call,
   keys: Workspace,
   place: CommandPlace,
   program: Program,
 ): string | undefined {
+  refuseRounding(text);
   return JSON.stringify(run(keys, argument as never, place.now, program, place));
 }

@@ -2,11 +2,22 @@
 // calls from other writes and reads, and takes their text apart for nodes and clients.
 import type { BatchCall, CommandCall, Invocation } from "../../store/operations.ts";
 import type { ClientUpdate } from "../../protocol/requests.ts";
-import { tryParse } from "../../common/json.ts";
+import { findNonJson, tryParse } from "../../common/json.ts";
 
 /** Returns whether a machine takes a client's update as a command. */
 export function isCommand({ key, steps }: Pick<ClientUpdate, "key" | "steps">): boolean {
   return !key && steps === undefined;
+}
+
+/** Removes an `undefined` argument, which stands for none. JSON would make it `null`, which no default replaces. */
+export function withoutUndefined(call: readonly unknown[]): readonly unknown[] {
+  return call.length === 2 && call[1] === undefined ? [call[0]] : call;
+}
+
+/** Returns why JSON cannot carry an argument; `null` if it can. */
+export function argumentError(argument: unknown): string | null {
+  const part = findNonJson(argument);
+  return part && `the argument contains ${part}: use only plain JSON`;
 }
 
 /** Returns whether a machine takes a read of this key as a query. */

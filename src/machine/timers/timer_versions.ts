@@ -1,6 +1,7 @@
 // A timer is converted when it runs, so `calls` adds no step to a migration. From the first switch on, a timer's row
 // states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list leaves timers as they are.
 import { type Call, synchronous } from "../define/calls.ts";
+import { checkedJson } from "../define/plain_json.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "../migrations/call_conversions.ts";
 import type { DeployRecord, Item, Keys, PlannedStep } from "../program.ts";
 import { changeIn } from "../migrations/call_changes.ts";
@@ -43,7 +44,7 @@ export function changesOlderTimers(
 /** Runs the function of an `eachTimer`. */
 export function convertedBy({ run }: DeclaredStep, argument: unknown): unknown {
   const converted = synchronous("its function", run(argument), "migration");
-  if (converted !== undefined || argument === undefined) return converted;
+  if (converted !== undefined || argument === undefined) return checkedJson("the converted argument", converted);
   throw new Error("the conversion has returned nothing: return the new argument");
 }
 

@@ -4,10 +4,11 @@ import { TIMER_PREFIX } from "../machine_keys.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import { revisionAt } from "../../store/steps.ts";
-import { toJson } from "../define/plain_json.ts";
+import { checkedJson } from "../define/plain_json.ts";
 import type { Timers } from "../define/collection_types.ts";
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
 import { parseCommands } from "../define/calls.ts";
+import { withoutUndefined } from "../run/call.ts";
 import { ACTION_PREFIX, addAction } from "../actions/rows.ts";
 import { actionId, cancelAction, endRecording, newAction } from "../actions/lifecycle.ts";
 import type { Catalog } from "../define/catalog.ts";
@@ -29,7 +30,7 @@ export function timersOf(
   const { instanceNumber, position, now } = place;
   let count = 0;
   return {
-    schedule(at, name, argument) {
+    schedule(at: number, name: string, argument?: unknown) {
       // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
       // too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
@@ -74,7 +75,7 @@ export function timersOf(
 
 /** Returns the value of a timer's row. Throws unless it is a valid call of one of these commands. */
 export function timerCall(name: string, argument: unknown, commands: readonly string[], version?: number): string {
-  const value = toJson(argument === undefined ? [name] : [name, argument]);
+  const value = JSON.stringify(withoutUndefined([name, checkedJson("the argument of a timer or action", argument)]));
   try {
     parseCommands(value, commands);
   } catch (error) {

@@ -1,3 +1,4 @@
+import { withoutUndefined } from "../../machine/run/call.ts";
 import type { ActionOptions } from "../../machine/actions/definition.ts";
 import { programOf } from "../../machine/program.ts";
 import type { Subject } from "./subject.ts";
@@ -18,7 +19,10 @@ export function actionSamples({ createMachine }: Subject): ActionSample[] {
     return {
       name,
       version: model!.version,
-      resultOf: (random, argument) => sample?.(random, argument) ?? undefined,
+      resultOf: (random, argument) => {
+        const command = sample?.(random, argument) ?? undefined;
+        return Array.isArray(command) ? withoutUndefined(command) : command;
+      },
     };
   });
 }

@@ -56,14 +56,11 @@ export class KeptAnswers {
     const id = idOf(given);
     const kept = this.rows.get(ANSWERS + id);
     if (kept !== undefined) {
-      const { call, exact, result, refusal, data, version } = Object(tryParse(kept[1]));
+      const { call, result, refusal, data, version } = Object(tryParse(kept[1]));
       if (Number.isInteger(version) && !this.#meansTheSameIn(version, given)) {
         return { writes: [], failure: REFUSALS.keyAnswered(version) };
       }
-      const own = fingerprintOf(given);
-      if (call !== own.call || (exact !== undefined && exact !== own.exact)) {
-        return { writes: [], failure: REFUSALS.keyReused() };
-      }
+      if (call !== fingerprintOf(given)) return { writes: [], failure: REFUSALS.keyReused() };
       // The types are checked because a restore can write any value, and peers drop an entry whose output is malformed.
       if (typeof refusal !== "string") return { writes: [], ...(typeof result === "string" && { result }) };
       return { writes: [], failure: { code: "machine", text: refusal, ...(typeof data === "string" && { data }) } };
@@ -90,7 +87,7 @@ export class KeptAnswers {
     const id = idOf(given);
     const { model } = this.program;
     const version = model && Math.min(given.binding?.version ?? Infinity, model.version);
-    const answer = JSON.stringify({ ...fingerprintOf(given), result, refusal, data, version });
+    const answer = JSON.stringify({ call: fingerprintOf(given), result, refusal, data, version });
     const expiresAt = Math.ceil((now + this.ttlMs()) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS;
     const expiryKey = `${EXPIRIES}${paddedTime(expiresAt)}/${id}`;
     // An answer takes two keys. Charging at least their share of the quota makes the limit on bytes limit the keys too.

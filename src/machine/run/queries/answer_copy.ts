@@ -35,7 +35,7 @@ export class AnswerCopy implements AnswerTaker {
     if (this.units > MAX_UNITS) return UNUSUAL;
     if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
     // Adding zero turns -0 into 0.
-    if (typeof value === "number") return Number.isFinite(value) ? value + 0 : null;
+    if (typeof value === "number") return Number.isFinite(value) ? value + 0 : UNUSUAL;
     if (typeof value !== "object" || depth === MAX_DEPTH || "toJSON" in value) return UNUSUAL;
     if (Array.isArray(value)) return this.#copyList(value, depth + 1);
     return Object.getPrototypeOf(value) === Object.prototype ? this.#copyObject(value as never, depth + 1) : UNUSUAL;
