@@ -31,6 +31,12 @@ Deno.test("command-line arguments of a call are converted to JSON, and ambiguous
   }
 });
 
+Deno.test("a single word that may be base64 or NAME=VALUE is refused with both spellings", () => {
+  assertThrows(() => argumentOf(["c2FsdA=="]), UsageError, `write '"c2FsdA=="', or '{"c2FsdA":"="}'`);
+  assertThrows(() => argumentOf(["c2FsdHk="]), UsageError, `write '"c2FsdHk="', or '{"c2FsdHk":""}'`);
+  assertEquals([argumentOf(["salt=c2FsdA=="]), argumentOf(["0a+b/A=="])], ['{"salt":"c2FsdA=="}', '"0a+b/A=="']);
+});
+
 systemTest("paxos machine shows a state machine, calls it, and retries its failed work", async (t) => {
   await using cluster = await start(Hall, undefined, 2);
   const run = (code: number, ...words: string[]) => cluster.run(code, ["machine", ...words]);

@@ -1,7 +1,7 @@
 import { orThrow } from "../../backup/store_contents.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
 import { textOf } from "../../client/kv/encoding.ts";
-import { tryParse } from "../../common/json.ts";
+import { roundsNumber, tryParse } from "../../common/json.ts";
 import { bind } from "../../machine/run/call.ts";
 import type { MachineContents } from "../../machine/run/key_counts.ts";
 import { outcomeToJson, withKind } from "../../server/http/json.ts";
@@ -123,6 +123,12 @@ const FIELD = /^([\p{ID_Start}_$][\p{ID_Continue}$-]*)=(.*)$/su;
 export function argumentOf(words: readonly string[]): string | null {
   if (words.length === 0) return null;
   if (words.length === 1 && !FIELD.test(words[0]!)) return jsonOf(words[0]!);
+  if (words.length === 1 && /^[^=]*=+$/.test(words[0]!)) {
+    // Base64 ends like this.
+    const [word, name, value] = FIELD.exec(words[0]!)!;
+    const [asText, asField] = [word, { [name!]: value }].map((reading) => quoted(JSON.stringify(reading)));
+    throw new UsageError(`${word} may be text or NAME=VALUE: write ${asText}, or ${asField}`);
+  }
   const fields = new Map<string, string>();
   for (const word of words) {
     const [, name, value] = FIELD.exec(word) ?? [];
@@ -144,6 +150,7 @@ function jsonOf(word: string): string {
   }
   // A version such as 1.10, or a long ID, would change in silence.
   if (typeof value === "number" && String(value) !== word) {
+    if (roundsNumber(word)) throw new UsageError(`${word} would be rounded: write it as text: ${asText}`);
     throw new UsageError(`${word} may be a number or text: write ${value}, or ${asText}`);
   }
   return word.trim();
