@@ -138,16 +138,17 @@ function pack(
 /** Introduces the entry, the last field of an accept. JSON allows a tab there, and `JSON.stringify` never emits one. */
 const ENTRY_FIELD = ',"value":\t';
 
-/** A node works on one entry at a time, so remembering the last one is enough. Entries are immutable. */
-let last: { readonly entry: Entry; readonly json: string } | null = null;
+/** A follower applies an entry only after it has parsed the next one, so it needs both. Entries are immutable. */
+const ENTRY_TEXTS = new WeakMap<Entry, string>();
 
 /**
  * Returns an entry as JSON on one line. Only its proposer encodes it: that text goes into the accept for every peer,
  * and into the state file of every node.
  */
 export function entryJson(entry: Entry): string {
-  if (last?.entry !== entry) last = { entry, json: JSON.stringify(entry) };
-  return last.json;
+  let json = ENTRY_TEXTS.get(entry);
+  if (json === undefined) ENTRY_TEXTS.set(entry, json = JSON.stringify(entry));
+  return json;
 }
 
 /** Returns a message as JSON. */
@@ -176,7 +177,7 @@ export function parseMessage(text: string, isWrapped = false): unknown {
     if (message.type !== "accept" || message.value !== 0) return tryParse(text);
     message.value = entry;
     // A state file has one save on each line, in UTF-8.
-    if (!json.includes("\n") && json.isWellFormed()) last = { entry, json };
+    if (!json.includes("\n") && json.isWellFormed()) ENTRY_TEXTS.set(entry, json);
     return parsed;
   } catch {
     return tryParse(text);
