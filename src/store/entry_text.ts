@@ -195,7 +195,8 @@ function withConditions(text: string, conditions: readonly string[]): string {
 
 /** Formats a command for display, as in `add {"item":"chair"}`. Other strings are returned unchanged. */
 export function formatCommand(value: string): string {
-  const json = value.startsWith("[") ? tryParse(value) : null;
+  // A failed parse is slow, and most calls end with their version.
+  const json = value.startsWith("[") && value.trimEnd().endsWith("]") ? tryParse(value) : null;
   const calls: readonly unknown[] = Array.isArray(json) && json.length > 0 && json.every(Array.isArray) ? json : [json];
   const isCall = (call: unknown): call is readonly unknown[] =>
     Array.isArray(call) && typeof call[0] === "string" && call.length <= 2;
