@@ -31,12 +31,13 @@ export class SortedMap<Item> {
   #size = 0;
   #sum = 0;
   /**
-   * The key of the last search, its leaf, and how many keys of the leaf are at or before it. A write looks its key up
-   * several times.
+   * The key of the last search, its leaf, how many keys of the leaf are at or before it, and whether it is one of
+   * them. A write looks its key up several times.
    */
   #found: string | null = null;
   #leaf = 0;
   #count = 0;
+  #isPresent = false;
   /** A Fenwick tree of the sizes of the leaves. `rank` builds it, and it is dropped when a leaf comes or goes. */
   #leafSizes: Int32Array | null = null;
 
@@ -52,8 +53,8 @@ export class SortedMap<Item> {
   }
 
   get(key: string): Item | undefined {
-    const { keys, items } = this.#find(key);
-    return this.#count > 0 && keys[this.#count - 1] === key ? items[this.#count - 1] : undefined;
+    const { items } = this.#find(key);
+    return this.#isPresent ? items[this.#count - 1] : undefined;
   }
 
   /** @internal If the key is absent, the place has another item, or none. */
@@ -66,7 +67,7 @@ export class SortedMap<Item> {
     const { keys, items, hashes } = leaf;
     const hash = this.hashOf?.(item) ?? 0;
     this.#sum = this.#sum + hash | 0;
-    if (this.#count > 0 && keys[this.#count - 1] === key) {
+    if (this.#isPresent) {
       // The old item's copy of the key would otherwise stay in memory.
       keys[this.#count - 1] = key;
       items[this.#count - 1] = item;
@@ -85,13 +86,15 @@ export class SortedMap<Item> {
       if (this.hashOf) hashes.splice(this.#count, 0, hash);
     }
     this.#count++;
+    this.#isPresent = true;
     this.#resize(1);
     if (keys.length >= LEAF_SIZE) this.#split(leaf);
   }
 
   delete(key: string): void {
     const { keys, items, hashes } = this.#find(key);
-    if (this.#count === 0 || keys[this.#count - 1] !== key) return;
+    if (!this.#isPresent) return;
+    this.#isPresent = false;
     keys.splice(--this.#count, 1);
     items.splice(this.#count, 1);
     if (this.hashOf) this.#sum = this.#sum - hashes.splice(this.#count, 1)[0]! | 0;
@@ -104,8 +107,8 @@ export class SortedMap<Item> {
 
   /** Yields the items at and after a key. The map must not change meanwhile. */
   *from(key: string): Generator<Item, void> {
-    const { keys } = this.#find(key);
-    let index = this.#count > 0 && keys[this.#count - 1] === key ? this.#count - 1 : this.#count;
+    this.#find(key);
+    let index = this.#isPresent ? this.#count - 1 : this.#count;
     for (let leaf = this.#leaf; leaf < this.#leaves.length; leaf++, index = 0) {
       const { items } = this.#leaves[leaf]!;
       while (index < items.length) yield items[index++]!;
@@ -114,8 +117,8 @@ export class SortedMap<Item> {
 
   /** Yields the items before a key, last first. The map must not change meanwhile. */
   *before(key: string): Generator<Item, void> {
-    const { keys } = this.#find(key);
-    let count = keys[this.#count - 1] === key ? this.#count - 1 : this.#count;
+    this.#find(key);
+    let count = this.#isPresent ? this.#count - 1 : this.#count;
     for (let leaf = this.#leaf; leaf >= 0; leaf--, count = Infinity) {
       const { items } = this.#leaves[leaf]!;
       for (let index = Math.min(count, items.length) - 1; index >= 0; index--) yield items[index]!;
@@ -155,8 +158,10 @@ export class SortedMap<Item> {
       this.#leaf = countUpTo(this.#bounds, key, isPlain) - 1;
       this.#count = countUpTo(this.#leaves[this.#leaf]!.keys, key, isPlain);
     }
+    const leaf = this.#leaves[this.#leaf]!;
+    this.#isPresent = this.#count > 0 && leaf.keys[this.#count - 1] === key;
     this.#found = key;
-    return this.#leaves[this.#leaf]!;
+    return leaf;
   }
 
   /** Bulk work adds or replaces keys in order. Returns whether this one comes right after that of the last search. */

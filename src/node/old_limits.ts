@@ -48,6 +48,7 @@ export class OldLimits {
     const { store, quota } = this;
     const before = this.#size();
     let refusal = change();
+    store.coalesce();
     store.endEmptyLeases();
     const provisional = store.provisional();
     refusal ??= this.#overQuota(before, origin) ??

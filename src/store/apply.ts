@@ -54,8 +54,11 @@ function change(store: Store, operation: Operation, revision: number, policy: Po
     case "put":
       return unmetExpectation(operation, store) ??
         writeKey({ store, revision, policy }, operation.key, operation.value);
-    case "transaction":
-      return runSteps({ store, revision, policy }, operation.steps);
+    case "transaction": {
+      const refusal = runSteps({ store, revision, policy }, operation.steps);
+      store.coalesce();
+      return refusal;
+    }
     case "commit": {
       const { session, result } = operation;
       writeParts(store, operation, revision);

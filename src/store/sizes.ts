@@ -4,6 +4,8 @@ import { jsonBytes } from "./limits.ts";
 import type { KeyLease } from "./steps.ts";
 
 const NOT_PRINTABLE_ASCII = /[^ -~]/;
+/** Matches the same characters, and the two others that JSON escapes. */
+const NOT_LITERAL = /[^ !#-[\]-~]/;
 /** Up to this length, counting the escapes of a text is faster than serializing it. */
 const MAX_COUNTED_TEXT = 500;
 
@@ -18,6 +20,7 @@ function countOf(character: string, text: string): number {
 }
 
 function measureText(text: string): number {
+  if (!NOT_LITERAL.test(text)) return text.length + 2;
   const mayHaveManyEscapes = text.length > MAX_COUNTED_TEXT && (text.includes('"') || text.includes("\\"));
   if (mayHaveManyEscapes || NOT_PRINTABLE_ASCII.test(text)) return jsonBytes(text);
   return text.length + 2 + countOf('"', text) + countOf("\\", text);

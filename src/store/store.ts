@@ -149,12 +149,13 @@ export class Store {
   write(key: string, value: string | null, revision: number, attributes?: KeyAttributes): void {
     const { rows } = this.contents;
     if (value === null) return rows.set(key, undefined, revision);
+    // Sharing the old row's key would leave holes around it in the heap.
+    key = unhashedCopy(key);
     const old = rows.get(key);
     const { lockIndex } = attributesOf(old);
     const created = old === undefined ? revision : createRevisionOf(old);
     attributes ??= lockIndex ? { lockIndex } : undefined;
-    // Sharing the old row's key would leave holes around it in the heap.
-    rows.set(key, createRow(unhashedCopy(key), value, revision, created, attributes), revision);
+    rows.set(key, createRow(key, value, revision, created, attributes));
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are deleted or released. */
@@ -188,6 +189,12 @@ export class Store {
     });
   }
 
+  /** Leaves one change for each key and lease. Call it after the steps of a transaction, which share a revision. */
+  coalesce(): void {
+    this.rows.coalesce();
+    this.leases.coalesce();
+  }
+
   /** Ends the `endsWhenEmpty` leases that the provisional changes have left without keys. */
   endEmptyLeases(): void {
     for (const { old } of this.rows.replaced) {
@@ -196,6 +203,8 @@ export class Store {
         this.leases.set(id, undefined);
       }
     }
+    // The transaction may have renewed such a lease.
+    this.leases.coalesce();
   }
 
   /** Returns what the current operation has changed so far. */

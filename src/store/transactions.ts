@@ -12,7 +12,7 @@ import type { Store } from "./store.ts";
 type Scope = Readonly<{ store: Store; revision: number; policy: Policy }>;
 
 const TOO_MANY_CHANGES = REFUSALS.tooManyChanges(MAX_CHANGE_BYTES);
-/** Any operation that changes more keys than this also exceeds `MAX_CHANGE_BYTES`. */
+/** Any operation that makes more changes than this also exceeds `MAX_CHANGE_BYTES`. */
 const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
 /** A tombstone takes about this much besides its key. */
 const TOMBSTONE_BYTES = 30;
@@ -82,7 +82,7 @@ function deletePrefix({ store, revision }: Scope, prefix: string): Refusal | nul
 }
 
 function set(scope: Scope, step: SetStep): FailedStep | Refusal | null {
-  const { store, revision } = scope;
+  const { store } = scope;
   const { key, value, acquire, keepLease } = step;
   const old = store.rows.get(key);
   const { lease: holder, lockIndex = 0 } = attributesOf(old);
@@ -97,8 +97,6 @@ function set(scope: Scope, step: SetStep): FailedStep | Refusal | null {
   if (isNewHolder || lockIndex > 0) (attributes ??= {}).lockIndex = lockIndex + Number(isNewHolder);
   const refusal = writeKey(scope, key, value, attributes);
   // A row that is put back counts as no change.
-  if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) {
-    store.rows.set(key, old, revision);
-  }
+  if (step.keepRevision && old !== undefined && isUnchanged(old, store.rows.get(key))) store.rows.set(key, old);
   return refusal;
 }

@@ -4,21 +4,19 @@ import { SortedMap } from "../../common/sorted_map.ts";
 /** Called with 1 for each item that is added and -1 for each that is removed. Returns its size. */
 export type Account<Item> = (item: Item, sign: 1 | -1) => number;
 
-/** A key's item before a revision, its item after that, and the size of the latter. */
+/** A key's item before a write, its item after that, and the size of the latter. */
 export interface Replacement<Item> {
   readonly key: string;
-  readonly revision: number;
   readonly old: Item | undefined;
-  item: Item | undefined;
-  bytes: number;
+  readonly item: Item | undefined;
+  readonly bytes: number;
+  readonly revision: number;
 }
 
 /** A map of immutable items that tracks their size, and can undo its changes since the last commit. */
 export class Table<Item> {
   #items: SortedMap<Item>;
   #replaced: Replacement<Item>[] = [];
-  /** The last of those for each key. */
-  #latest = new Map<string, Replacement<Item>>();
   #list: readonly Item[] | null = null;
   #bytes = 0;
   /** The size of the item from the last `put`. */
@@ -56,8 +54,8 @@ export class Table<Item> {
     return this.#list ??= this.#items.toArray();
   }
 
-  /** What was set since the last commit, in order. A key appears once for each revision that has set it. */
-  get replaced(): readonly Readonly<Replacement<Item>>[] {
+  /** What was set since the last commit, in order. */
+  get replaced(): readonly Replacement<Item>[] {
     return this.#replaced;
   }
 
@@ -99,16 +97,21 @@ export class Table<Item> {
     this.#list = null;
   }
 
-  /** Sets an item provisionally, or deletes it with `undefined`. Only rows need the `revision`. */
+  /** Sets an item provisionally, or deletes it with `undefined`. Only the deletion of a row needs a `revision`. */
   set(key: string, item: Item | undefined, revision = 0): void {
     const old = this.put(key, item);
-    if (old === item) return;
-    const bytes = this.#addedBytes;
-    const known = this.#latest.get(key);
-    if (known?.revision === revision) return void Object.assign(known, { item, bytes });
-    const replacement = { key, revision, old, item, bytes };
-    this.#replaced.push(replacement);
-    this.#latest.set(key, replacement);
+    if (old !== item) this.#replaced.push({ key, old, item, bytes: this.#addedBytes, revision });
+  }
+
+  /** Combines the replacements of each key into one, in the place of the first. */
+  coalesce(): void {
+    if (this.#replaced.length < 2) return;
+    const byKey = new Map<string, Replacement<Item>>();
+    for (const next of this.#replaced) {
+      const earlier = byKey.get(next.key);
+      byKey.set(next.key, earlier === undefined ? next : { ...next, old: earlier.old });
+    }
+    this.#replaced = [...byKey.values()];
   }
 
   /** Sets or deletes an item for good, and returns the previous one. */
@@ -134,9 +137,7 @@ export class Table<Item> {
   }
 
   commit(): void {
-    if (this.#replaced.length === 0) return;
-    this.#replaced = [];
-    this.#latest = new Map();
+    if (this.#replaced.length > 0) this.#replaced = [];
   }
 
   rollBack(): void {
