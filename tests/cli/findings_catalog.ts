@@ -118,7 +118,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   },
   different_builds: {
     meaning:
-      "A majority has a new version of the state machine, but no [build](machines-operation.md#which-build-migrates) of it has a majority.",
+      "A majority has a new version of the state machine, but no [build](machines-operation.md#which-build-runs-calls) of it has a majority.",
     fails: WARNING,
     next: "Replace the wrong build before you restart the remaining nodes.",
   },
@@ -327,7 +327,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   },
   other_file: {
     meaning:
-      "Another [build](machines-operation.md#which-build-migrates) of the same version is migrating the data, and runs the calls meanwhile.",
+      "Another [build](machines-operation.md#which-build-runs-calls) of the same version is migrating the data, and runs the calls meanwhile.",
     fails: [],
     next: "Finish the deploy.",
   },

@@ -62,6 +62,12 @@ class IgnoresNewerData extends Rollout {
   }
 }
 
+class IgnoresRecord extends Rollout {
+  override get blocker(): Rollout["blocker"] {
+    return super.blocker?.kind === "other" ? null : super.blocker;
+  }
+}
+
 class IgnoresBuildIds extends Rollout {
   protected override get successors(): readonly number[] | null {
     const { members, build } = this.node.state;
@@ -119,6 +125,14 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     rule: "a bound call runs only in a version that reads it as its caller meant it",
     ruleRef: "C16",
     ...withProgram(({ calls }) => calls!.convert = (_table, call, _version, run) => run(call)),
+  },
+  {
+    // A forgotten canary has the data's version, and so runs calls beside the build that a majority has.
+    name: "canary-writes",
+    rule: "only the recorded build runs calls",
+    ruleRef: "C17",
+    ...withBuggyParts({ Rollout: IgnoresRecord }, WITH_CANARY),
+    kinds: ["error"],
   },
   {
     // A forgotten canary counts a peer with the corrected build towards its majority, and converts the prices wrongly.

@@ -53,7 +53,7 @@ class OnlySwitches extends Rollout {
 
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
   "double-conversion": [findBug("double-conversion")!.subject.nodeClass!, /, not \[/],
-  "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /only on data of its own version/],
+  "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /only on data that records it and its version/],
   "stale-index": [findBug("stale-index")!.subject.nodeClass!, /the index .* but a full scan/],
   "a command leaves no marker": [losingWrites((key) => key.includes(".converted/")), /, not \[/],
   "no node continues a migration": [withParts(FollowingNode, { Rollout: OnlySwitches }), /after the last fault/],

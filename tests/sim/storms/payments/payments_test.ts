@@ -64,7 +64,7 @@ for (const master of [false, true]) {
  * These need a version that changes a call, or a third build. The storms of callers_test.ts have both, and must find
  * them.
  */
-const OUT_OF_REACH = new Set(["unconverted-call", "canary-migrates"]);
+const OUT_OF_REACH = new Set(["unconverted-call", "canary-migrates", "canary-writes"]);
 
 for (const { name, kinds, subject: faulty, control } of [...COMMAND_BUGS, ...MIGRATION_BUGS]) {
   if (OUT_OF_REACH.has(name)) continue;
