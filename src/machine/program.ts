@@ -36,8 +36,13 @@ export interface Keys {
   count(bounds: Bounds): number;
   /** Like `scan`, for the first item and a few short ones after it. */
   scanAhead(start: string, end: string): readonly Item[];
-  /** Returns the entries that the node has computed for an index, or why they cannot be read now. */
-  openIndex(index: IndexFunction): IndexReader | IndexOutage;
+  /**
+   * Returns the entries that the node has computed for an index, or why they cannot be read now. With `mayBePartial`,
+   * it leaves out the items on which the function has thrown.
+   */
+  openIndex(index: IndexFunction, mayBePartial?: boolean): IndexReader | IndexOutage;
+  /** For a migration: what the node's own checks say about the items with this prefix, unless the call has set one. */
+  verdictOn(prefix: string): Verdict;
   /** Set if the store would take another small row. */
   readonly hasSpace: boolean;
   /** Only a query has one. */
@@ -45,6 +50,9 @@ export interface Keys {
   /** Has the effects of `get`, for an item that was found in the cache. `length` includes the key. */
   noteRead(key: string, length: number): void;
 }
+
+/** Whether the items of a collection have only the misfits and duplicates that are recorded. */
+export type Verdict = "fits" | "unknown" | Readonly<{ problem: string }>;
 
 /** The part of `RowCache` that a library may rely on. */
 export interface ItemCache {

@@ -12,7 +12,7 @@ import {
 import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { sampledTest } from "../permissions.ts";
-import { keyOf, rowsOf, runPage, takeOver } from "./rows.ts";
+import { keyOf, repair, rowsOf, runPage, takeOver } from "./rows.ts";
 import type { AnyMachine } from "./machines.ts";
 
 /** An item is its own index key, followed by a note that is not part of it. The index leaves `null` out. */
@@ -100,6 +100,26 @@ Deno.test("existing duplicates in a unique index can be edited and deleted, but 
   assert(accepts(service, [2, ["cy"]]));
   assert(!accepts(service, [2, ["ann"]]));
   assert(accepts(service, [1], [2, ["ann"]]));
+});
+
+Deno.test("a repair cannot add a duplicate, but can edit an existing one", () => {
+  const service = takeOver(directory(), withDuplicates());
+  for (const id of [3, 4]) {
+    assertThrows(() => repair(service, keyOf("users", id), { login: ["ann"] }), Error, "unique index byLogin");
+  }
+  repair(service, keyOf("users", 2), { login: ["ann"], note: "edited" });
+  repair(service, keyOf("users", 4), { login: ["cy"] });
+  assertEquals(collectionsOf(service).users.byLogin.count({ prefix: ["ann"] }), 2);
+});
+
+Deno.test("a repair is checked against a unique index that fails on other items", () => {
+  const service = directory();
+  assert(accepts(service, [1, ["ann"]]));
+  const broken = [2, 3].map((id) => [keyOf("users", id), '{"login":"no list"}', 0]);
+  service.restore([...service.save() as unknown[], ...broken]);
+  assertThrows(() => repair(service, keyOf("users", 2), { login: ["ann"] }), Error, "unique index byLogin");
+  repair(service, keyOf("users", 2), { login: ["bob"] });
+  assertThrows(() => repair(service, keyOf("users", 3), { login: ["bob"] }), Error, "unique index byLogin");
 });
 
 Deno.test("an index key differs from a longer one that starts with it, and items that are left out never clash", () => {

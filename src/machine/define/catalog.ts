@@ -55,6 +55,11 @@ export class Catalog {
     }
   }
 
+  /** `name` is the `fullName` of a declared index. */
+  indexNamed(name: string): IndexFunction {
+    return this.indexes.find((index) => index.name === name)!;
+  }
+
   layoutIn(keys: Keys): Layout {
     return this.#parse(keys.get(LAYOUT_KEY));
   }

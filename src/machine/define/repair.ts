@@ -1,5 +1,7 @@
+import { attempt } from "../../common/error_text.ts";
 import { fromJson } from "../../common/json.ts";
-import { blockerOf, isClosedBy, versionIn } from "../deploys/layout.ts";
+import { awaitsShape, blockerOf, versionIn } from "../deploys/layout.ts";
+import { refuseDuplicate } from "../indexes/index_entry.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
 import type { Keys } from "../program.ts";
 import { describeThrown } from "../run/machine_errors.ts";
@@ -31,17 +33,33 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
     );
   }
   const version = versionIn(keys.get(MACHINE_PREFIX)) ?? model.version;
-  keys.set(key, text);
-  // This build's schemas and index functions do not fit the item yet.
-  if (blockerOf(model, version, layout) !== null || isClosedBy(layout.steps, name)) return;
+  const declared = collections.get(name)!;
+  // Until then, this build's schemas and index functions do not fit the item.
+  const hasFinalShape = (blockerOf(model, version, layout)?.kind ?? "closed") === "closed" &&
+    !awaitsShape(layout.steps, name);
   try {
-    checkItem(collections.get(name)!, id, items.converted(id, text));
+    if (hasFinalShape) checkItem(declared, id, items.converted(id, text));
   } catch (error) {
-    const failure = collections.get(name)!.schemas ? "does not fit, or cannot be" : "cannot be";
+    const failure = declared.schemas ? "does not fit, or cannot be" : "cannot be";
     throw invalidArgument(
       `the value ${failure} converted or indexed, so give it the stored shape: ${describeThrown(error)}`,
     );
   }
+  for (const { name: indexName, fullName } of declared.indexes.filter(({ isUnique }) => isUnique)) {
+    const index = catalog.indexNamed(fullName);
+    // The function often works on an earlier shape too, and a rollback would keep the duplicate.
+    const entry = attempt(() => index.open(keys)(key, text));
+    if (!entry) continue;
+    // Other items on which the function fails are checked when they are repaired.
+    const reader = keys.openIndex(index, true);
+    if (typeof reader !== "string") refuseDuplicate(reader, entry, declared.name, indexName);
+    else if (hasFinalShape) {
+      throw invalidArgument(
+        `the unique index ${fullName} cannot be read now: try again, or delete the item, and add it once the index works`,
+      );
+    }
+  }
+  keys.set(key, text);
 }
 
 /** Splits a key under the machine's prefix. The collection is empty unless the key is in one. */

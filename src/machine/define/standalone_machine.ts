@@ -117,7 +117,7 @@ export class StandaloneMachine implements Replicable {
   /** Runs a call, and commits its output. A command's error is thrown to the caller. */
   run(call: SingleCall, instanceNumber: number): Applied {
     this.#refuseAtNode();
-    if (call.kind !== "maintenance") this.#data.indexes.finish();
+    this.#data.indexes.finish();
     if (call.kind === "timer" && this.#store.rows.get(call.key) === undefined) return { applied: false };
     const commits = new Commits(this.#data, this.limits.quota, this[PLACE].now);
     return this.#commit(commits.add(call, this.#outputOf(call)), instanceNumber);

@@ -29,7 +29,10 @@ export function knownMisfit(record: BuildRecord | undefined, check: string, kind
 }
 
 /** Returns whether the recorded build fits these items better. */
-export function isNewMisfit(record: BuildRecord, { check, kind, count }: Misfits): boolean {
+export function isNewMisfit(
+  record: BuildRecord,
+  { check, kind, count }: Pick<Misfits, "check" | "kind" | "count">,
+): boolean {
   const known = knownMisfit(record, check, kind);
   return known === undefined || count > (known.count ?? Infinity);
 }

@@ -1,8 +1,8 @@
 // Keeps a new build out of service until it is known to fit the stored data as well as the recorded one (C19 in
 // safety.md). A former build is exempt, so that the items of a newer release can neither make it unready nor block a
 // rollback to it.
-import { type Misfits, misfitsIn } from "../indexes/misfits.ts";
-import type { BuildRecord, KnownMisfit } from "../program.ts";
+import { MAX_MISFITS, type Misfits, misfitsIn, misfitsOfTask, OTHER_KINDS } from "../indexes/misfits.ts";
+import type { BuildRecord, KnownMisfit, Verdict } from "../program.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { formerBuilds, isFormer, isNewMisfit, isRecorded, listMisfits } from "./build_record.ts";
 import { dueWork } from "./data_version.ts";
@@ -72,6 +72,23 @@ export class BuildTrial {
     return members.hasQuorum((name) => name === self || heartbeats.of(name) !== null);
   }
 
+  /**
+   * Judges a collection that a migration has closed. That saves checking it page by page while calls wait. Once the
+   * version has taken effect, a problem is left to those pages, which name the first item to repair.
+   */
+  readonly verdictOn = (prefix: string): Verdict => {
+    const record = this.#record;
+    const tasks = this.node.state.indexes.tasks.filter((task) =>
+      task.findsMisfits && task.definition.prefix === prefix
+    );
+    if (record === undefined || tasks.length === 0 || !tasks.every(({ hasVisitedAll }) => hasVisitedAll)) {
+      return "unknown";
+    }
+    const found = tasks.flatMap(misfitsOfTask).find((misfits) => isNewMisfit(record, misfits));
+    if (found !== undefined) return this.isPending ? { problem: `${found.summary} (${found.example})` } : "unknown";
+    return tasks.every(({ backlog }) => backlog === 0) ? "fits" : "unknown";
+  };
+
   /** Call this whenever the state or a heartbeat has changed. */
   review(): void {
     const { hasVote, instanceNumber, peers, membership: { heartbeats } } = this.node;
@@ -88,11 +105,18 @@ export class BuildTrial {
     return { ids, outline, source, former: formerBuilds(record), collections, misfits };
   }
 
-  /** What the record says of the collections that a migration has closed. */
+  /**
+   * What the record says of the collections that a migration has closed. Without a record, their old misfits cannot be
+   * told from new ones, but duplicates can if the index works on the stored shape.
+   */
   get #unchecked(): KnownMisfit[] {
-    const { tasks } = this.node.state.indexes;
-    const isClosed = (check: string) => tasks.some((task) => task.definition.name === check && task.awaitsMigration);
-    return this.#record?.misfits.filter(({ check }) => isClosed(check)) ?? [];
+    const closed = this.node.state.indexes.tasks.filter((task) => task.findsMisfits && task.awaitsMigration);
+    return closed.flatMap(({ definition: { name: check }, duplicates, failedItems, halt }) => {
+      if (this.#record !== undefined) return this.#record.misfits.filter((misfit) => misfit.check === check);
+      const isKnown = duplicates !== undefined && failedItems === 0 && halt === null;
+      const count = isKnown ? Math.min(duplicates.size, MAX_MISFITS) : MAX_MISFITS;
+      return count === 0 ? [] : [{ check, kind: OTHER_KINDS, count }];
+    });
   }
 
   /**

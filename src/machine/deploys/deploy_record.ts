@@ -59,9 +59,9 @@ export function takeOver(
   program: Program,
   place: CommandPlace,
 ): void {
+  amend(keys, { build });
   // A fix for a halted migration takes over without a page, so that it serves even if the page fails again.
   if (versionIn(keys.peek(MACHINE_PREFIX)) !== version) migrate(keys, version, now, program, place);
-  amend(keys, { build });
 }
 
 /** Replaces the counted misfits. Unknown fields stay, because replicas do not look for them in what commands write. */

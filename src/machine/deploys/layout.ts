@@ -20,6 +20,15 @@ export interface PendingStep extends PlannedStep {
   readonly last?: string;
   /** How many keys it has handled. */
   readonly done?: number;
+  /** Set once a `walk` or a plain function has finished. Its collections stay closed until their items are checked. */
+  readonly check?: CheckProgress;
+}
+
+export interface CheckProgress {
+  /** The lowest key of the store that is yet to be checked. */
+  readonly next: string;
+  /** How many of the recorded misfits it has passed, for each kind. */
+  readonly counts: Readonly<Record<string, number>>;
 }
 
 export interface Layout {
@@ -102,6 +111,11 @@ export function closesMachine(step: PlannedStep): boolean {
 /** Returns whether a collection, or `TIMERS`, must wait for any of these steps. */
 export function isClosedBy(steps: readonly PlannedStep[], name: string): boolean {
   return steps.some((step) => isExclusive(step) && (step.uses?.includes(name) ?? true));
+}
+
+/** Returns whether a `walk` or a plain function has yet to give a collection the shape that the build expects. */
+export function awaitsShape(steps: readonly PendingStep[], name: string): boolean {
+  return isClosedBy(steps.filter(({ kind, check }) => kind !== "eachTimer" && check === undefined), name);
 }
 
 /** Returns why a build cannot run calls on data with this version and layout; `null` if it can. */

@@ -158,6 +158,8 @@ export class Rollout {
     const { clusterId, dataVersion } = this.node.state;
     if (this.isSettled || clusterId === undefined) return null;
     const work = dueWork(dataVersion);
+    // The check of a step's result reads the unique indexes.
+    if (work === "page" && dataVersion.layout.steps[0]!.check && this.indexes.indexState === "building") return null;
     if (work !== "switch") return work;
     return this.trial.isUndecided || this.awaitsIndexes || this.successors === null ? null : work;
   }

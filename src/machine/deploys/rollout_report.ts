@@ -102,7 +102,8 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
   const { version } = state.program.model;
   // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
   // a rollout, so it would otherwise hold up the rollback too.
-  if (failure !== null && work !== null) return [failureOf(failure, version, work)];
+  const isChecking = work === "page" && state.dataVersion.layout.steps[0]!.check !== undefined;
+  if (failure !== null && work !== null) return [failureOf(failure, version, work, isChecking)];
   // `IndexHealth` says why the switch waits.
   if (work === null && indexRank(rollout.indexes) < 0) return [];
   const isNew = blocker?.kind === "newer" || blocker?.kind === "other";
@@ -111,12 +112,21 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
   return [diagnostic("switch_due", name, `node ${name} has yet to ${what}`, "wait a moment")];
 }
 
-function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
+function failureOf(
+  { code, text }: MigrationFailure,
+  version: number,
+  work: "switch" | "page",
+  isChecking: boolean,
+): Diagnostic {
   const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
   const remedy = code === "shortage" ? "give the nodes what they lack" : "raise the quota or the limit that is named";
+  // Once a step has finished, its function does not run again.
+  const fix = isChecking
+    ? "deploy a further version whose data corrects the items"
+    : "fix the function and restart the nodes";
   const [what, next] = causeOfCode(code) === "no_room"
     ? ["waits for room", `delete keys, or ${remedy}`]
-    : ["has halted", `fix the function and restart the nodes${otherRemedy(text)}`];
+    : ["has halted", fix + otherRemedy(text)];
   const description = `to version ${version} ${what} (${error})`;
   return work === "page"
     ? diagnostic("migration_halted", null, `the migration ${description}`, next)

@@ -47,6 +47,8 @@ export class DerivedIndex {
   mayBeRepaired = false;
   /** Set while a step such as `walk` has yet to give the items the shape that the function expects. */
   awaitsMigration = false;
+  /** Set if such a step names the collection. A check then pauses, because it would probably reject every item. */
+  awaitsWalk = false;
   /** The last version whose pending `each` it applies to the stored items. */
   convertedBy: number | undefined;
   /** Set while a scan runs the function. It stays set if the time limit interrupts that. */
@@ -80,8 +82,13 @@ export class DerivedIndex {
   }
 
   get isPopulating(): boolean {
-    if (this.isCheck && (this.awaitsMigration || this.#errors.size >= MAX_MISFITS)) return false;
+    if (this.isCheck && (this.awaitsWalk || this.#errors.size >= MAX_MISFITS)) return false;
     return this.#cursor !== null && !this.#isPaused;
+  }
+
+  /** Whether the function has returned for every item, apart from the marked ones. */
+  get hasVisitedAll(): boolean {
+    return this.#cursor === null && this.#errors.size === 0;
   }
 
   get hasWork(): boolean {

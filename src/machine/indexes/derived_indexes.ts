@@ -116,6 +116,9 @@ export class DerivedIndexes implements IndexSource {
     for (const index of this.#tasks) {
       const collection = index.definition.name.split(".")[0]!;
       index.awaitsMigration = isClosedBy(index.findsMisfits ? ofItems! : steps!, collection);
+      index.awaitsWalk = steps!.some(({ kind, target, uses = [target] }) =>
+        kind === "walk" && uses.includes(collection)
+      );
       index.convertedBy = conversions.findLast(({ target }) => target === collection)?.version;
     }
     contents.rowListeners.add(this.#mark);

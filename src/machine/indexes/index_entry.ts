@@ -77,18 +77,26 @@ export function splitUnique(entry: string): readonly [indexKey: string, id: stri
   return [entry.slice(0, start), id];
 }
 
+/** Returns the first two entries that have the index key of `entry`. */
+export function entriesWithKeyOf(reader: IndexReader, entry: string): readonly string[] {
+  const start = indexKeyIn(entry);
+  const scan = (limit: number) => reader.scan({ start, end: endOfPrefix(start), limit, reverse: false });
+  // If the index has lists of several lengths, longer ones start in the same way.
+  const hasSameKey = (other: string): boolean => other === entry || indexKeyIn(other) === start;
+  const found = scan(2);
+  return found.every(hasSameKey) ? found : scan(Infinity).filter(hasSameKey).slice(0, 2);
+}
+
 /**
  * Refuses an item's new entry if another item has its index key. An item that keeps its index key passes, so that a
  * duplicate from before the index was unique can still be edited.
  */
 export function refuseDuplicate(reader: IndexReader, entry: string, collection: string, index: string): void {
   const start = indexKeyIn(entry);
-  const scan = (start: string, end: string, limit: number) => reader.scan({ start, end, limit, reverse: false });
-  const [first] = scan(start, endOfPrefix(start), 1);
-  if (first === undefined || first === entry || scan(entry, `${entry}\0`, 1).length > 0) return;
-  // If the index has lists of several lengths, longer ones start in the same way.
-  const hasSameKey = (other: string): boolean => indexKeyIn(other) === start;
-  if (!hasSameKey(first) && !scan(start, endOfPrefix(start), Infinity).some(hasSameKey)) return;
+  const scan = (start: string, end: string) => reader.scan({ start, end, limit: 1, reverse: false });
+  const [first] = scan(start, endOfPrefix(start));
+  if (first === undefined || first === entry || scan(entry, `${entry}\0`).length > 0) return;
+  if (entriesWithKeyOf(reader, entry).length === 0) return;
   const message = `another item of ${collection} has the same key in the unique index ${index}`;
   throw new Refusal({ code: "duplicate", collection, index }, message);
 }

@@ -7,6 +7,8 @@ import type { DerivedIndex } from "./derived_index.ts";
 export const MAX_MISFITS = 1000;
 /** Stands for all kinds beyond those that are listed. */
 export const OTHER_KINDS = 0;
+/** The only kind of misfit with a unique index. */
+export const DUPLICATE: number = fnv1a("duplicate");
 const MAX_KINDS = 64;
 
 /** The items that have one kind of misfit with a schema or a unique index. */
@@ -64,12 +66,14 @@ const REPAIR = "with a command or `paxos kv put|del --repair KEY`";
 
 /** Leaves out the collections that a step such as `walk` has yet to give their new shape. */
 export function misfitsIn(tasks: readonly DerivedIndex[]): Misfits[] {
-  const found = tasks.filter(({ awaitsMigration }) => !awaitsMigration).flatMap((task) =>
-    (task.isCheck ? [...failuresOf(task), ...schemaMisfits(task)] : duplicatesIn(task))
-      .map((misfits) => blameConversion(task, misfits))
-  );
+  const found = tasks.filter(({ awaitsMigration }) => !awaitsMigration).flatMap(misfitsOfTask);
   // An item that a schema rejects tells more about a mistake than a field that it ignores.
   return found.sort((a, b) => Number(a.isUnknownField) - Number(b.isUnknownField));
+}
+
+export function misfitsOfTask(task: DerivedIndex): Misfits[] {
+  const found = task.isCheck ? [...failuresOf(task), ...schemaMisfits(task)] : duplicatesIn(task);
+  return found.map((misfits) => blameConversion(task, misfits));
 }
 
 /** The usual advice could lead to deleting items that are right as they are stored. */
@@ -124,7 +128,7 @@ function duplicatesIn({ definition: { name }, duplicates }: DerivedIndex): Misfi
   const count = Math.min(duplicates.size, MAX_MISFITS);
   return [{
     check: name,
-    kind: fnv1a("duplicate"),
+    kind: DUPLICATE,
     count,
     isUnknownField: false,
     summary: `the unique index ${name} has duplicates for ${count === 1 ? "one key" : `${atLeast(count)} keys`}`,

@@ -4,7 +4,17 @@ import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../store/limits.ts";
 import { failureQuoting, machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { SortedMap } from "../../common/sorted_map.ts";
-import type { Bounds, IndexFunction, IndexOutage, IndexReader, Item, ItemCache, Keys, Program } from "../program.ts";
+import type {
+  Bounds,
+  IndexFunction,
+  IndexOutage,
+  IndexReader,
+  Item,
+  ItemCache,
+  Keys,
+  Program,
+  Verdict,
+} from "../program.ts";
 import { LAYOUT_KEY } from "../machine_keys.ts";
 import type { Call } from "./call.ts";
 import type { ReadSet } from "./queries/read_set.ts";
@@ -45,6 +55,8 @@ export class Workspace implements Keys {
    * weight is a cautious limit, because it counts string lengths, which may be a third of the size in bytes.
    */
   pageBytes = 0;
+  /** Set for a migration. It knows nothing of the call's writes. */
+  storedVerdictOn: Keys["verdictOn"] | undefined;
   /** Set for a live query. */
   reads: ReadSet | undefined;
   /** The layout row, if a query's caller has it at hand. Every call reads it, which would double a query's lookups. */
@@ -214,13 +226,18 @@ export class Workspace implements Keys {
     return (this.openIndex(ALL_KEYS) as IndexReader).count(bounds);
   }
 
-  openIndex(index: IndexFunction): IndexReader | IndexOutage {
+  openIndex(index: IndexFunction, mayBePartial = false): IndexReader | IndexOutage {
     this.#refuseIfEnded();
     this.#ownIndexes ??= new IndexOverlay(this.indexes!, this, this.#written.keys());
     const entries = this.#ownIndexes.open(index);
     if (typeof entries === "string") return entries;
-    if (entries.failures > 0) return "failed";
+    if (entries.failures > 0 && !mayBePartial) return "failed";
     return new EntryReader(index, entries, this.reads, (entry) => this.#charge(entry.length));
+  }
+
+  verdictOn(prefix: string): Verdict {
+    const isWritten = this.#written.keys().some((key) => key.startsWith(prefix));
+    return isWritten ? "unknown" : this.storedVerdictOn?.(prefix) ?? "unknown";
   }
 
   isPageFull(): boolean {

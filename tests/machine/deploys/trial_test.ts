@@ -236,13 +236,13 @@ Deno.test("the first upgraded node validates the output of each() before the new
 });
 
 for (const options of [undefined, { uses: [] }]) {
-  Deno.test(`items are checked against a new schema after a walk ${options ? "with" : "without"} uses`, async () => {
+  Deno.test(`items are checked against a new schema during a walk ${options ? "with" : "without"} uses`, async () => {
     const data = walk<Order, number>("orders", ({ orders }, [id, order]) => {
       if (id !== 5) orders!.set(id, addTax(order));
     }, options);
     const cluster = Shop.with(release("first"));
     await cluster.roll(release("next", { checks: WITH_TAX, versions: { 2: { data, calls: {} } } }));
-    await assertSeen(cluster, "ABC ready, status fails: misfit_items", "an item (_machine/orders/#a5");
+    await assertSeen(cluster, "ABC ready, status fails: migration_halted", "_machine/orders/#a5", "tax is missing");
   });
 }
 

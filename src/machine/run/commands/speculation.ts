@@ -132,6 +132,7 @@ export class Speculation {
     // V8 would allocate a function that is assigned directly in the old generation, where it keeps the call's data.
     const endsPage = (writes: number): boolean => elapsedMs() >= page.ms || writes >= page.writes;
     keys.endsPage = endsPage;
+    keys.storedVerdictOn = this.rollout.trial.verdictOn;
   }
 
   /** Returns the refusal of a call that has thrown, and logs a bug in the machine's code. */
