@@ -65,16 +65,24 @@ export function findNonJson(value: unknown, kind: keyof typeof MAX_DEPTH = "valu
   if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
   if (depth >= MAX_DEPTH[kind]) return `a cycle, or a part that is nested more than ${MAX_DEPTH[kind]} levels deep`;
-  if (kind === "answer" && "toJSON" in value && typeof value.toJSON === "function") {
-    const json: unknown = value.toJSON();
+  const object = value as Readonly<Record<string, unknown>>;
+  if (kind === "answer" && typeof object.toJSON === "function") {
+    const json: unknown = object.toJSON();
     return json === null && Number.isNaN(value.valueOf?.()) ? "an invalid Date" : findNonJson(json, kind, depth + 1);
   }
-  const isList = Array.isArray(value);
+  if (Array.isArray(value)) {
+    for (const part of value) {
+      const found = part === undefined && kind === "value" ? "undefined" : findNonJson(part, kind, depth + 1);
+      if (found !== null) return found;
+    }
+    return null;
+  }
   const prototype = Object.getPrototypeOf(value);
-  if (!isList && prototype !== null && !isObjectPrototype(prototype)) return `a ${prototype.constructor?.name}`;
-  for (const part of isList ? value : Object.values(value)) {
-    const found = isList && part === undefined && kind === "value" ? "undefined" : findNonJson(part, kind, depth + 1);
-    if (found !== null) return found;
+  if (prototype !== null && !isObjectPrototype(prototype)) return `a ${prototype.constructor?.name}`;
+  // Every answer passes through here, and `Object.values` would allocate a list for each of its objects.
+  for (const name in object) {
+    const found = findNonJson(object[name], kind, depth + 1);
+    if (found !== null && Object.hasOwn(object, name)) return found;
   }
   return null;
 }

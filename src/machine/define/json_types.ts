@@ -56,7 +56,7 @@ export type JsonMembers<Members, Later> = HasParts<RefusedParts<Members[keyof Me
   };
 
 /** An answer as it arrives: `undefined` in a list is `null`, and a `Date` is text. Other parts keep their types. */
-export type Received<T, Later, Depth extends unknown[] = []> = HasParts<NonJsonParts<T, Depth>, Later> extends false ? T
+export type Received<T, Later, Depth extends unknown[] = []> = false extends HasParts<NonJsonParts<T, Depth>, Later> ? T
   : T extends { toJSON(): infer Json } ? Json
   : T extends readonly unknown[] ? {
       [At in keyof T]: Received<Exclude<T[At], void>, Later, [...Depth, 0]> | (undefined extends T[At] ? null : never);
