@@ -90,6 +90,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         for (const line of describeActions(report.actions, this.given.config, this.given["dry-run"])) warn(line);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
+        let objection: string | null = null;
         if (isDryRun) {
           for (const change of plan.select(...WRITES)) report.settled(change);
         } else {
@@ -118,6 +119,7 @@ export class LoadCommand implements ReadOptions, Disposable {
           if (restoresMachine && !await awaitRestoredIndexes(client, stop.signal)) {
             warn("some nodes may still be building their indexes: see paxos status");
           }
+          if (restoresMachine) objection = await objectionOfAll(client);
         }
         for (const change of plan.select("conflict", "held")) report.settled(change);
         const option = deletion === null ? "--overwrite" : "--delete";
@@ -129,6 +131,10 @@ export class LoadCommand implements ReadOptions, Disposable {
         const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;
         report.kept += expiring + plan.spared;
         report.summarize();
+        if (objection !== null) {
+          warn(`the items are written, but ${objection}`);
+          return EXIT.no;
+        }
         if (isComplete && success !== undefined) this.#print(success(plan.items));
         return report.code;
       } catch (error) {
@@ -166,8 +172,8 @@ const POLL_MS = 100;
 const MAX_WAIT_MS = 120_000;
 
 /**
- * Waits until the nodes have built the indexes of a restored machine, so that a script can go on to use it. Returns
- * false if it has not seen them finish.
+ * Waits until the nodes have built the indexes of a restored machine, and their build has taken over, so that a script
+ * can go on to use it. Returns false if it has not seen them finish.
  */
 export async function awaitRestoredIndexes(client: PaxosClient, signal: AbortSignal): Promise<boolean> {
   const untilMs = performance.now() + MAX_WAIT_MS;
@@ -186,7 +192,14 @@ export async function awaitRestoredIndexes(client: PaxosClient, signal: AbortSig
   return !hasLostNode;
 }
 
-/** After the backup of an older version, the switch follows the build. */
+/** After the backup of another build or version, the check of the items and the switch follow the indexes. */
 function isUnfinished({ troubles }: Answer): boolean {
-  return troubles.some(({ code }) => code === "restoring" || code === "switch_due");
+  return troubles.some(({ code }) => code === "restoring" || code === "checking_items" || code === "switch_due");
+}
+
+/** Returns why no node's build may take over the restored items, if so. */
+async function objectionOfAll(client: PaxosClient): Promise<string | null> {
+  const answers = answersOf(await askNodes(client, { timeoutMs: INDEX_STATUS_MS, reach: false }));
+  const found = answers.map(({ troubles }) => troubles.find(({ code }) => code === "unfit_file"));
+  return found.includes(undefined) ? null : found[0]?.text ?? null;
 }

@@ -43,6 +43,7 @@ export class Rollout {
   /** The call that brings the recorded misfits up to date, until some node has done so. */
   #correction: MaintenanceCall | null = null;
   #announced: BuildStatus = { hasMistake: false, wantsLease: false, indexState: "ready" };
+  #reviewedBlocker: Blocker["kind"] | undefined;
 
   constructor(protected readonly node: MachineNode) {
     this.indexes = new IndexHealth(node);
@@ -101,7 +102,7 @@ export class Rollout {
     return !this.isSettled && this.trial.isPending;
   }
 
-  /** Sends heartbeats at once if the peers must route differently. Returns whether `hasMistake` has changed. */
+  /** Sends heartbeats at once if the peers must route differently. Returns whether the blocker has changed. */
   review(): boolean {
     const { hasVote, state: { dataVersion: data } } = this.node;
     this.builds.review();
@@ -114,7 +115,9 @@ export class Rollout {
     const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
       indexState !== known.indexState;
     if (isNews) this.node.membership.heartbeats.renew();
-    return hasMistake !== known.hasMistake;
+    const blockedBy = this.#reviewedBlocker;
+    this.#reviewedBlocker = this.blocker?.kind;
+    return this.#reviewedBlocker !== blockedBy;
   }
 
   /** Call this after each entry. */
@@ -182,7 +185,8 @@ export class Rollout {
     }
     const { inMigration } = builtInOf(callOf(call)) ?? {};
     if (inMigration !== "if halted") return inMigration === "runs" ? null : blocker;
-    if (this.failures.current !== null) return null;
+    // If no member has the recorded build, as after a restore, only a repair can make the items fit.
+    if (this.failures.current !== null || (this.trial.objection !== null && !this.builds.hasServingPeer)) return null;
     const isConverting = this.node.state.dataVersion.layout.steps.length > 0;
     return blocker ?? (isConverting ? MIGRATING : null);
   }

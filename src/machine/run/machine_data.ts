@@ -43,8 +43,9 @@ export class MachineData {
     if (blocker !== null) throw new RefusalError(unavailable(blocker));
   }
 
-  query(call: Call, given: CommandPlace, reads?: ReadSet): string | null {
-    const { isRestoring, layoutRow } = this.version();
+  /** A direct read is a program's own, which cannot be passed on to a node that has the recorded build. */
+  query(call: Call, given: CommandPlace, reads?: ReadSet, isDirect = false): string | null {
+    const { blocker, isRestoring, layout, layoutRow } = this.version();
     if (isRestoring) throw new RefusalError(REFUSALS.restoring());
     const keys = this.open(false);
     keys.reads = reads;
@@ -52,7 +53,7 @@ export class MachineData {
     const place = reads?.observe(given) ?? given;
     const builtIn = builtInOf(call);
     if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
-    this.checkVersion();
+    if (!(isDirect && blocker?.kind === "other" && layout.steps.length === 0)) this.checkVersion();
     // The conversion for an older caller needs the answer as text.
     const taker = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.taker;
     const run = (text: string): string | undefined => this.program.query(keys, text, place, taker) ?? undefined;

@@ -9,7 +9,7 @@ import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "./commands/entry_run.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { CommandCall, CommitResult, OperationResult, Update } from "../../store/operations.ts";
-import { type Hello } from "../../protocol/heartbeat.ts";
+import type { Hello } from "../../protocol/heartbeat.ts";
 import { Speculation } from "./commands/speculation.ts";
 import { Rollout } from "../deploys/rollout.ts";
 import { Maintenance } from "./maintenance.ts";
@@ -127,7 +127,7 @@ export class MachineRuntime {
   /** Finds out what this node's build can do with the data, and how that compares with the peers' builds. */
   #reviewBuild(): void {
     this.#indexer.review();
-    // A live query that was refused has read nothing, so no write would run it again.
+    // No write would run a live query again that was refused, or that another build has to answer from now on.
     if (this.rollout.review()) this.queries.live.invalidateAll();
     this.routing.review();
   }

@@ -46,8 +46,9 @@ export class MachineState extends ChainState {
     this.data = new MachineData(this.store, program, () => this.runs!.version, this.build);
     program.readAtNode = (key) => {
       if (this.#isApplying || this.stepStatus === "interrupted") throw new Error(INTERRUPTED_STEP);
-      if (isQuery(key)) return this.query(new Call("query", key));
-      return key === ALL_VALUES ? this.store.readAll() : this.store.read(key);
+      if (!isQuery(key)) return key === ALL_VALUES ? this.store.readAll() : this.store.read(key);
+      const place = { instanceNumber: 0, position: 0, now: this.now };
+      return this.data!.query(new Call("query", key), place, undefined, true);
     };
   }
 

@@ -33,7 +33,7 @@ import { Overlay } from "./overlay.ts";
 const MAX_PAGE_SHARE = 0.95;
 /** Space beyond the quota, so that a migration can record its version and its cursor in a full store. */
 const LAYOUT_BYTES = 2000;
-/** For calls that add little: two rows for each recurrence, or a few bytes to each timer that is retried. */
+/** For calls that add little: a build's record, two rows for each recurrence, or a few bytes to each retried timer. */
 export const UNLIMITED: Policy = { reserveBytes: 2 ** 50 };
 /** No entry adds more than this, so further from the quota a command needs no reserve. */
 const MAX_ENTRY_GROWTH = 3 * MAX_CHANGE_BYTES;
@@ -121,6 +121,8 @@ export class Commits {
   }
 
   #policyOfPage(writes: readonly Write[]): Policy {
+    // Until a new build has taken over, it cannot even run the commands that would free space.
+    if (writes.every(([key]) => key === LAYOUT_KEY)) return UNLIMITED;
     const mayGrow = { reserveBytes: COMMAND_RESERVE_BYTES + LAYOUT_BYTES };
     const { store: { bytes, rows } } = this.data;
     const maxBytes = Math.floor(MAX_PAGE_SHARE * this.quota);
