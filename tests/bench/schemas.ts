@@ -55,6 +55,7 @@ async function runStep(): Promise<void> {
   const orders = collection<number, Order>(step === "schemas" ? await zodSchemas(() => checked++) : {});
   const Shop = machine({
     name: "shop",
+    buildId: crypto.randomUUID(),
     collections: { orders: index ? orders.index("byEmail", ({ email }) => [email]) as typeof orders : orders },
     commands: {
       fill({ orders }, first: number) {
@@ -77,7 +78,6 @@ async function runStep(): Promise<void> {
 
 /** Returns the CPU time of the process in milliseconds. */
 async function start(step: Step, stateDir: string): Promise<number> {
-  await Deno.remove(`${stateDir}/embedded/A.builds`).catch(() => {});
   const flags = ["-A", "--quiet", `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`];
   const options = [`--step=${step}`, `--stateDir=${stateDir}`, `--items=${items}`, ...index ? ["--index"] : []];
   const args = ["run", ...flags, "--unstable-net", import.meta.url, ...options];

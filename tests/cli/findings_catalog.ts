@@ -250,11 +250,6 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: PROBLEM,
     next: "The same as for `unfit_file`.",
   },
-  missing_build_id: {
-    meaning: "An embedded node has a version to deploy, and no `buildId`.",
-    fails: [],
-    next: "Set it to the commit.",
-  },
   missing_command: {
     meaning:
       "The node's file lacks the name of some waiting timers or actions, or a [conversion](machines.md#calls-across-versions) for them.",
@@ -285,7 +280,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     meaning: "Neither the node nor any member in contact with it has a file that can run the state machine's calls. " +
       "It fails `/serving` too.",
     fails: ["/healthz", ...WARNING],
-    next: "Start a node with the data's version, or deploy one build to a majority.",
+    next: "Start a node with the build that the data records, or deploy one build to a majority.",
   },
   not_a_member: {
     meaning: "The node was removed or replaced, or was never a member.",
@@ -326,10 +321,10 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     next: "Make the configurations agree, and restart the node.",
   },
   other_file: {
-    meaning:
-      "Another [build](machines-operation.md#which-build-runs-calls) of the same version is migrating the data, and runs the calls meanwhile.",
+    meaning: "The data records another [build](machines-operation.md#which-build-runs-calls) of the same version, " +
+      "so other nodes run the calls.",
     fails: [],
-    next: "Finish the deploy.",
+    next: "Finish the deploy, or roll it back.",
   },
   other_machine: {
     meaning: "The node cannot join, because it lacks the cluster's state machine or its version.",
@@ -340,17 +335,6 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     meaning: "Two members have different protocols, and do not cooperate. The finding is about the one to upgrade.",
     fails: PROBLEM,
     next: "Finish the [upgrade](upgrading.md). The nodes of one release serve whenever they are a majority.",
-  },
-  other_schema: {
-    meaning: "Stored items fail this node's schema or unique index, but not another node's.",
-    fails: [],
-    next: "Finish the deploy or the rollback.",
-  },
-  other_source: {
-    meaning:
-      "Nodes on the same runtime have different commands, queries or indexes for one version of the state machine.",
-    fails: [],
-    next: "Finish the deploy, or roll it back.",
   },
   out_of_connections: {
     meaning: "HTTP clients need more connections than the node [shares out](../guides/applications.md#share-a-node).",
@@ -440,8 +424,8 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     next: "Continue it with `kill -CONT`.",
   },
   switch_due: {
-    meaning:
-      "The node has a new version of the state machine. It is about to switch to it, or is still finding out whether a majority has it.",
+    meaning: "The node has a new build of the state machine. That is about to take over, or the node is still " +
+      "finding out whether a majority has it.",
     fails: NOT_READY,
     next: "Wait a moment.",
   },
@@ -475,8 +459,8 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     next: "After a rename, add `storedAs`. Otherwise delete the items with `walk`.",
   },
   unfit_file: {
-    meaning: "A new build's schemas or unique indexes reject more stored items than another node's, or it seems to" +
-      " rename a collection. That node runs the calls.",
+    meaning: "The node's build fits the stored items less well than the one that the data records: it rejects an " +
+      "item, or lacks a field or a collection. It runs no calls.",
     fails: NOT_READY,
     next: "Go back to the old file, make the field optional, add a version or `storedAs`, or repair the items.",
   },

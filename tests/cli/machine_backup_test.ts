@@ -21,7 +21,6 @@ const First = machine({
 });
 const Second = machine({
   name: "log",
-  buildId: "second",
   collections,
   commands: {},
   versions: { 2: { data: ({ ids }) => ids!.set("migrated", "yes"), calls: { add: null, remove: null } } },
@@ -35,9 +34,16 @@ const SAVED = { "_machine/": HEADER.value, "_machine/ids/a": '"4998.0"', "_machi
 const BACKUP = fileOf(SAVED, { backup_machine: "log" });
 const instanceOf = (id: string | undefined): number => parseInt(JSON.parse(id!));
 
+/** Leaves out the layout, in which the nodes record their build after a restore. */
+async function itemsOf(cluster: { values(): Promise<Record<string, string>> }): Promise<Record<string, string>> {
+  const { "_machine/.layout": _, ...values } = await cluster.values();
+  return values;
+}
+
 systemTest("restore loads a machine's items all together or not at all", async (t) => {
   await using cluster = await start(First, undefined, 2);
-  const { client, run, restore, call, values, backup, restorer } = cluster;
+  const { client, run, restore, call, backup, restorer } = cluster;
+  const values = () => itemsOf(cluster);
   const empty = await backup();
   const running = (await client.status("A"))!.machine!;
   const revision = async () => Object(await client.kv.list("")).revision;
@@ -77,7 +83,7 @@ systemTest("restore loads a machine's items all together or not at all", async (
     assertEquals(await values(), { ...SAVED, plain: "2" });
     await restore(0, empty, ...REPLACE);
     const layout = JSON.parse(empty).values["_machine/.layout"];
-    assertEquals(await values(), { "_machine/": HEADER.value, "_machine/.layout": layout });
+    assertEquals(await cluster.values(), { "_machine/": HEADER.value, "_machine/.layout": layout });
   });
 
   await t.step("stored idempotent results do not block a restore, which replaces them with the backup's", async () => {
@@ -108,11 +114,11 @@ systemTest("restore loads a machine's items all together or not at all", async (
   });
 
   await t.step("a restore's plan includes the last command, and a refused restore reopens the machine", async () => {
+    const items = Object.entries(await cluster.values()).map(([key, value]) => ({ key, value }));
     const killed = restorer();
     const close = killed.close.bind(killed);
     killed.close = () => call("add", "a").then(() => close());
-    const items = Object.entries(SAVED).map(([key, value]) => ({ key, value }));
-    using plan = await planWrites(client, { count: 4, items: () => items }, { overwrite: true }, undefined, killed);
+    using plan = await planWrites(client, { count: 5, items: () => items }, { overwrite: true }, undefined, killed);
     assertEquals(plan.writes, 1);
     assertEquals(await call("add", "c"), "not_chosen");
     await restore(1, BACKUP);
@@ -178,10 +184,7 @@ systemTest("recover continues a machine from a backup and from state files, with
 systemTest("an older version's backup without a layout is migrated after recover, and after restore", async () => {
   // With a quota, the state has segments.
   await using cluster = await start(Second, fileOf(SAVED, { backup_machine: "log", quota: 1e6 }));
-  const items = async () => {
-    const { "_machine/.layout": _, ...values } = await cluster.values();
-    return values;
-  };
+  const items = () => itemsOf(cluster);
   const migrated = () => until("the items are migrated", items, { holds: (found) => "_machine/ids/migrated" in found });
   const expected = { ...SAVED, "_machine/": '{"name":"log","version":2}', "_machine/ids/migrated": '"yes"' };
   assertEquals(await migrated(), expected);
@@ -192,7 +195,6 @@ systemTest("an older version's backup without a layout is migrated after recover
 systemTest("a backup without a layout is restored into a machine that has indexes and the same version", async () => {
   const Indexed = machine({
     name: "log",
-    buildId: "indexed",
     collections: { ids: collections.ids.index("byId", (id) => [id]) },
     commands: {},
     queries: { keyOf: ({ ids }, id: string) => ids.byId.scan({ prefix: [id] })[0]?.[0] },

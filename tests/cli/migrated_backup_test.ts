@@ -1,14 +1,10 @@
-import { machine } from "../../src/machine/machine.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { boardWith } from "../machine/indexes/boards.ts";
-import { BY_PRICE, Euros } from "../machine/shops.ts";
+import { ByPrice, Euros } from "../machine/shops.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 import { encodeKey } from "../../src/machine/define/key_encoding.ts";
 import { queryState } from "../support/queries.ts";
-
-/** An embedded node deploys a version only with a `buildId`. */
-const ByPrice = machine({ ...BY_PRICE, buildId: "by price" });
 
 const REPLACE = ["--overwrite", "--delete"];
 const headerOf = (version: number) => JSON.stringify({ name: "shop", version });

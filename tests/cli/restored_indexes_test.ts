@@ -4,7 +4,7 @@ import { assertEquals } from "../assert.ts";
 
 /** The findings of each status in turn; `null` is silence. */
 const CASES: Record<string, [Record<string, (string[] | null)[]>, boolean]> = {
-  "a build and a switch": [{ A: [["restoring"], ["switch_due"], []], B: [[]] }, true],
+  "a build, a check and a switch": [{ A: [["restoring"], ["checking_items"], ["switch_due"], []], B: [[]] }, true],
   "a node that is down": [{ A: [["restoring"], []], B: [null] }, true],
   "a node that falls silent during its build": [{ A: [["restoring"], null], B: [[]] }, false],
   "no answer": [{ A: [null], B: [null] }, false],

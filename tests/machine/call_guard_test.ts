@@ -78,13 +78,14 @@ Deno.test("no call starts while one suspected of a crash is retried, and timers 
 Deno.test("a migration that has crashed the node blocks the new version until its refusal is lifted", () => {
   const cluster = new MachineCluster(Notes);
   cluster.Machine = machine({ ...NOTES, versions: { 2: { data: () => {}, calls: {} } } });
-  cluster.restart(["A", "B"], { callGuard: guardAgainst(/migrat/).callGuard });
+  cluster.restart(["A", "B"], { callGuard: guardAgainst(/takeOver/).callGuard });
   assert(cluster.logged("crashed twice").length > 0);
   assertEquals(cluster.node("B").state.dataVersion!.version, 1);
   assertEquals(cluster.command("add", "a").outcome, "chosen");
   const { callGuard, started } = guardAgainst(/never/);
   cluster.restart(NAMES, { callGuard });
-  assertEquals([cluster.node("B").state.dataVersion!.version, started[0]], [2, 'command [".migrate",2]']);
+  assertEquals(cluster.node("B").state.dataVersion!.version, 2);
+  assertStringIncludes(started[0]!, 'command [".takeOver",{"version":2,');
 });
 
 Deno.test("a single node proposes nothing while a call suspected of a crash is being retried", () => {

@@ -127,16 +127,17 @@ Deno.test("the time of a live query does not go back to the last write when a no
   assertEquals(values(), values().toSorted((a, b) => a - b));
 });
 
-Deno.test("a live query returns to the old build's answer when the only upgraded node crashes", () => {
+Deno.test("a live query has the answer of the recorded build, through a deploy and its rollback", () => {
   const cluster = new MachineCluster(Hall);
   const { values } = watch(cluster, "votes");
-  cluster.Machine = machine({ ...HALL, queries: { ...HALL.queries, votes: () => "new" } });
-  cluster.restart(["C"]);
-  cluster.run(20_000);
-  assert(values().includes("new") && values().length <= 3, `${values()}`);
-  cluster.crash("C");
-  cluster.run(20_000);
-  assertEquals(values(), [0, "new", 0]);
+  const Next = machine({ ...HALL, queries: { ...HALL.queries, votes: () => "new" } });
+  const steps = [[Next, "C", [0]], [Next, "A", [0, "new"]], [Hall, "A", [0, "new", 0]]] as const;
+  for (const [Machine, name, expected] of steps) {
+    cluster.Machine = Machine;
+    cluster.restart([name]);
+    cluster.run(20_000);
+    assertEquals(values(), [...expected]);
+  }
 });
 
 Deno.test("a live query goes on through a migration", () => {

@@ -26,8 +26,6 @@ const orders = collection<number, Order>().index("byEmail", (order) => [order.em
 
 export const CENTS = machineOptions({
   name: "shop",
-  // An embedded node needs it to deploy the version.
-  buildId: "cents",
   versions: {
     2: {
       data: each("orders", ({ email, euros }: OldOrder): Order => {
@@ -51,7 +49,6 @@ export const Cents = machine(CENTS);
 
 export const BY_PRICE = machineOptions({
   ...CENTS,
-  buildId: "by price",
   versions: { ...CENTS.versions, 3: { calls: {} } },
   collections: { orders: orders.index("byPrice", (order) => [order.cents]) },
   queries: {

@@ -3,7 +3,6 @@ import { collection, machine, type MigrationStep } from "../../../src/machine/ma
 import type { ClientResponse } from "../../../src/protocol/requests.ts";
 import { assert } from "../../assert.ts";
 import { type MachineCluster, spend } from "../machine_cluster.ts";
-import { queryState } from "../../support/queries.ts";
 
 export type Card = Record<string, string>;
 
@@ -58,8 +57,9 @@ export function troublesOf(cluster: MachineCluster, name: string): unknown[] {
   return cluster.node(name).execution.health.status(null).troubles.map(({ code }) => code);
 }
 
+/** Reads a node's replica directly, as the program that embeds it can. */
 export function readAt(cluster: MachineCluster, name: string, ...call: unknown[]): unknown {
-  return JSON.parse(queryState(cluster.node(name).state, JSON.stringify(call)) ?? "null");
+  return JSON.parse(cluster.node(name).state.program!.readAtNode!(JSON.stringify(call)) ?? "null");
 }
 
 /** Sends a call to a node and follows redirects. Returns the answer and who gave it, and throws at a refusal. */

@@ -49,6 +49,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     rollUnderLoad(cluster, boardWith({ keyOf: (column) => taking(10)(column).replace("todo", "open") }), ["C", "A"]);
     assertEquals(readAt(cluster, "A", "count", "open"), 20);
     assertEquals(readAt(cluster, "B", "count", "open"), 0);
+    assertEquals(callAt(cluster, "B", "query", "count", "open").answer, 20);
     cluster.command("move", [20, "todo"]);
     rollUnderLoad(cluster, Board, ["A", "C"]);
     assertEquals(cluster.everywhere("count", "todo"), 21);
@@ -59,7 +60,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const [name = "A"] = cluster.masters;
     cluster.Machine = boardWith({ keyOf: taking(20) });
     cluster.restart([name]);
-    await assertSeen(cluster, `${"ABC".replace(name, "")} ready, status fails: index_building`);
+    await assertSeen(cluster, `${"ABC".replace(name, "")} ready, status fails: index_building,other_file`);
     assertThrows(() => readAt(cluster, name, "count", "todo"), Error, "is being filled");
     // Indexing has passed the first card, and not reached the last.
     for (const id of [0, 399]) assertNotEquals(callAt(cluster, name, "command", "move", [id, "done"]).node, name);

@@ -12,6 +12,7 @@ import { Board, boardWith, callAt, readAt, taking, troublesOf } from "./boards.t
 
 const BAD_KEY = "_machine/cards/#a2";
 const ALL_WELL = "ABC ready, nothing fails: ";
+const ONE_FAILS = "BC ready, status fails: index_failed,other_file";
 const IDLE_GUARD: CallGuard = {
   announce() {},
   starts() {},
@@ -35,8 +36,9 @@ function assertOnlyOneIndexFails(cluster: MachineCluster, name: string): void {
 
 async function assertRepairHelps(cluster: MachineCluster): Promise<void> {
   assertEquals(cluster.command(".repair", { key: BAD_KEY, value: '{"column":"todo"}' }).outcome, "chosen");
-  assertEquals(cluster.everywhere("count", "todo"), 5);
-  await assertSeen(cluster, ALL_WELL);
+  cluster.run(2500);
+  for (const name of NAMES) assertEquals(readAt(cluster, name, "count", "todo"), 5);
+  await assertSeen(cluster, `${ALL_WELL}other_file`);
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -52,7 +54,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`an index function that throws on an old item keeps its node unready until rollback, ${mode}`, async () => {
     const cluster = before(Throwing);
     cluster.restart(["A"]);
-    await assertSeen(cluster, "BC ready, status fails: index_failed", "cards.byColumn", BAD_KEY, "private", "--repair");
+    await assertSeen(cluster, ONE_FAILS, "cards.byColumn", BAD_KEY, "private", "--repair");
     const { shown } = await observe(cluster);
     assertStringIncludes(shown, "cards.byColumn");
     assertEquals(shown.match(/private|\bvery|cards\//), null);
@@ -65,16 +67,15 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, ALL_WELL);
   });
 
-  Deno.test(`an item written by the last old node fails the new nodes' index until repaired, ${mode}`, async () => {
+  Deno.test(`an item that the old build writes fails a new node's index until it is repaired, ${mode}`, async () => {
     const cluster = new MachineCluster(Board, { nodeClass });
     cluster.command("fill", 5);
-    const [old = "C"] = cluster.masters;
     cluster.Machine = Throwing;
-    for (const name of NAMES) if (name !== old) cluster.restart([name]);
-    await assertSeen(cluster, ALL_WELL);
-    callAt(cluster, old, "command", "move", [2, "bad"]);
+    cluster.restart(["A"]);
+    await assertSeen(cluster, `${ALL_WELL}other_file`);
+    callAt(cluster, "A", "command", "move", [2, "bad"]);
     cluster.run(100);
-    await assertSeen(cluster, `${old} ready, status fails: index_failed`, BAD_KEY);
+    await assertSeen(cluster, ONE_FAILS, BAD_KEY);
     await assertRepairHelps(cluster);
   });
 
@@ -100,7 +101,9 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.restart(NAMES);
     cluster.Machine = Board;
     cluster.restart(["C"]);
-    await assertSeen(cluster, "ABC ready, status fails: index_halted");
+    await assertSeen(cluster, "ABC ready, status fails: index_halted,other_file");
+    cluster.restart(["B"]);
+    await assertSeen(cluster, "ABC ready, status fails: index_halted,other_file");
     assertEquals(callAt(cluster, "A", "query", "count", "bad").answer, 1);
   });
 
@@ -145,18 +148,17 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.isArmed = true;
     cluster.restart(["A"]);
     cluster.isArmed = false;
-    await assertSeen(cluster, "BC ready, status fails: index_failed", BAD_KEY, "run for more than 1000 ms");
+    await assertSeen(cluster, ONE_FAILS, BAD_KEY, "run for more than 1000 ms");
     assertOnlyOneIndexFails(cluster, "A");
     await assertRepairHelps(cluster);
   });
 
   Deno.test(`a query is not blamed if an index function loops on an item just written by a peer, ${mode}`, () => {
-    const cluster = new LoopingCluster(Board, { nodeClass });
-    const [old = "A"] = cluster.masters;
-    const name = old === "B" ? "C" : "B";
-    cluster.Machine = onBadCard(() => spend(Infinity));
-    cluster.restart([name]);
-    cluster.propose(old, '["move",[2,"bad"]]');
+    const Looping = onBadCard(() => spend(cluster.running === name ? Infinity : 0));
+    const cluster: LoopingCluster = new LoopingCluster(Looping, { nodeClass });
+    const [peer = "A"] = cluster.masters;
+    const name = peer === "B" ? "C" : "B";
+    cluster.propose(peer, '["move",[2,"bad"]]');
     assert(cluster.runUntil(() => cluster.node(name).state.store.rows.get(BAD_KEY) !== undefined));
     cluster.isArmed = true;
     const answers = cluster.get(name, { key: '["count","bad"]', local: true });
@@ -164,7 +166,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.isArmed = false;
     assertStringIncludes(Object(answers[0]).reason, "cards.byColumn is behind");
     assertEquals(troublesOf(cluster, name), ["index_failed"]);
-    assertEquals(callAt(cluster, old, "query", "count", "bad").answer, 1);
+    assertEquals(callAt(cluster, peer, "query", "count", "bad").answer, 1);
   });
 
   Deno.test(`an index function that crashed the process skips that item until it is repaired, ${mode}`, async () => {
@@ -182,7 +184,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.reboot(["A"], { callGuard });
     assert(cluster.runUntil(() => crashes > 0));
     cluster.restart(["A"], { callGuard });
-    await assertSeen(cluster, "BC ready, status fails: index_failed", BAD_KEY, "ended the process");
+    await assertSeen(cluster, ONE_FAILS, BAD_KEY, "ended the process");
     assertOnlyOneIndexFails(cluster, "A");
     await assertRepairHelps(cluster);
     assertEquals(crashes, 1);
@@ -210,13 +212,13 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const indexBytes = () => cluster.node("A").execution.health.size.usage!.indexBytes ?? 0;
     let limit = 2000;
     cluster.restart(["A"], { hasMemoryForIndexes: () => indexBytes() < limit });
-    await assertSeen(cluster, "BC ready, status fails: index_failed", "does not fit", "more memory");
+    await assertSeen(cluster, ONE_FAILS, "does not fit", "more memory");
     assertOnlyOneIndexFails(cluster, "A");
     assert(indexBytes() < 1000);
     assertNotEquals(callAt(cluster, "A", "command", "append", "todo").node, "A");
     limit = Infinity;
     cluster.run(90_000);
-    await assertSeen(cluster, ALL_WELL);
+    await assertSeen(cluster, `${ALL_WELL}other_file`);
     assertEquals(readAt(cluster, "A", "count", "todo".padEnd(1000, "x")), 5);
   });
 

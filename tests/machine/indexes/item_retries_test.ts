@@ -29,7 +29,7 @@ Deno.test("a failed index recovers once its function stops throwing, and retries
   assertEquals(cluster.command("move", [0, "todo"]).outcome, "chosen");
   cluster.run(3000);
   assertEquals(readAt(cluster, "A", "count", "todo"), 100);
-  await assertSeen(cluster, "ABC ready, nothing fails: ");
+  await assertSeen(cluster, "ABC ready, nothing fails: other_file");
 });
 
 Deno.test("an index function that blocks its node before it throws is not retried for a minute", () => {

@@ -9,11 +9,10 @@ import { Board, boardWith, callAt } from "./boards.ts";
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`index functions run once per item in the background, not while an entry is applied, ${mode}`, () => {
-    const cluster = new MachineCluster(Board, { nodeClass });
     let calls = 0;
-    cluster.Machine = boardWith({ keyOf: (column) => (calls++, column) });
+    const Counting = boardWith({ keyOf: (column) => (cluster.running === follower && calls++, column) });
+    const cluster: MachineCluster = new MachineCluster(Counting, { nodeClass });
     const follower = cluster.masters[0] === "B" ? "C" : "B";
-    cluster.restart([follower]);
     const { state } = cluster.node(follower);
     cluster.propose(cluster.masters[0] ?? "A", '["fill",5]');
     assert(cluster.runUntil(() => state.store.rows.get("_machine/cards/#a4") !== undefined));

@@ -1,4 +1,4 @@
-// The build ID that `paxos serve` gives a file. The layout shows it while a migration is halted.
+// The build ID that `paxos serve` gives a file. The layout records it.
 import { freePorts } from "../../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
 import { LAYOUT_KEY } from "../../../src/machine/machine_keys.ts";
@@ -26,7 +26,7 @@ longTest("a build is identified by its buildId, or else by its file and imports,
   const cluster = { cluster: "two", nodes };
   const config = `${directory.path}/paxos.json`;
   Deno.writeTextFileSync(config, JSON.stringify({ ...cluster, stateDir: `${directory.path}/state` }));
-  async function deploy(version: number, comment = "", buildId?: string): Promise<string | undefined> {
+  async function deploy(version: number, comment = "", buildId?: string): Promise<readonly number[] | undefined> {
     const folder = Deno.makeTempDirSync({ dir: directory.path });
     const release = `export const version = ${version}, buildId = ${JSON.stringify(buildId)}; // ${comment}`;
     Deno.writeTextFileSync(`${folder}/machine.ts`, MACHINE);
@@ -39,7 +39,7 @@ longTest("a build is identified by its buildId, or else by its file and imports,
     // A command runs only once this build has taken over.
     const fill = JSON.stringify(["fill", version === 1 ? 2000 : 0]);
     assertEquals((await client.propose(fill, { timeoutMs: 30_000 })).outcome, "chosen");
-    return parseLayout(Object(await client.get({ key: LAYOUT_KEY })).value).deploy?.buildId;
+    return parseLayout(Object(await client.get({ key: LAYOUT_KEY })).value).deploy?.build?.ids;
   }
   await deploy(1);
   const hashed = await deploy(2);

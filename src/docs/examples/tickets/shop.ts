@@ -1,4 +1,3 @@
-import process from "node:process";
 import { action, collection, machine, Refusal, withSchema } from "@paxos/client/machine";
 import { z } from "zod";
 
@@ -24,8 +23,6 @@ const Order = z.object({
 
 export default machine({
   name: "tickets",
-  // Set this to the commit in each deploy, so that an abandoned build cannot migrate the data.
-  buildId: process.env.PAXOS_BUILD_ID,
   collections: {
     holds: collection({ key: z.string(), value: z.object({ token: Token, until: z.number(), timer: z.string() }) }),
     sold: collection({ key: z.string(), value: z.object({ orderId: z.string() }) }),
