@@ -12,6 +12,9 @@ export function headerOf({ name, version }: RunningMachine): string {
 
 export type Item = readonly [key: string, value: string, ...rest: unknown[]];
 
+/** An old call, and a later version that does not list it. The call must not use what that version has converted. */
+export type UnlistedCall = Readonly<{ name: string; version: number }>;
+
 /** The store as one call sees it, with its own writes. */
 export interface Keys {
   get(key: string): string | null;
@@ -25,8 +28,10 @@ export interface Keys {
   peek(key: string): string | null;
   /** Returns whether a migration must leave the rest of its work to another call. */
   isPageFull(): boolean;
-  /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
-  defer(reason: string): never;
+  /** Ends the call, even if it catches the error. With `unavailable`, the default, a timer waits and does not fail. */
+  defer(reason: string, code?: "unavailable" | "outdated_call"): never;
+  /** Set for a client's call of an earlier version, with an element for each command of a list. */
+  readonly unlisted: readonly UnlistedCall[][] | undefined;
   /**
    * Undoes the writes of `write` if it throws, because the machine's code may catch the error and go on. A single `set`
    * is atomic by itself.
@@ -86,6 +91,8 @@ export interface IndexFunction {
    * item as the build's conversions will leave it, and throws what the machine's code throws.
    */
   open(keys: Pick<Keys, "peek">): (key: string, text: string) => string | null;
+  /** Set for a check that is needed only until the data has the build's version, with no steps left. */
+  readonly isForMigration?: boolean;
   /** Present if the index is unique. Splits an entry into the start that no other may have, and its item. */
   readonly splitUnique?: (entry: string) => readonly [indexKey: string, id: string];
 }
@@ -172,8 +179,10 @@ export interface CallHistory {
     table: CallTable,
     call: string,
     version: number,
-    run: (call: string) => string | undefined,
+    run: (call: string, unlisted: readonly UnlistedCall[][]) => string | undefined,
   ): string | undefined;
+  /** Describes the calls of this version that seem to use what a later one converts without listing them. */
+  suspicions(version: number): string[];
   /** Returns whether the build can run a timer once these steps have finished. */
   canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
   /** Returns whether a timer that is assumed to have this version would run differently if it were in fact older. */

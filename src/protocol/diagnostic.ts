@@ -102,7 +102,7 @@ export type FindingCode =
   | `${"failed" | "unversioned" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"
-  | "unbound_calls"
+  | `${"unbound" | "unlisted"}_calls`
   | "undeclared_collection"
   | "volatile_state"
   | "write_refused"

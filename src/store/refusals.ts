@@ -85,6 +85,8 @@ const MARK: unique symbol = Symbol.for("paxos.refusal") as never;
 interface Mark extends Omit<Refusal, "text"> {
   /** For a mistake in the machine's code: the text without the data that it quotes. */
   readonly redactedText?: string;
+  /** Set if an argument has a field that this build's schema lacks. Another build may know it. */
+  readonly isUnknownField?: boolean;
 }
 
 export function markRefusal(error: Error, mark: Mark): void {

@@ -62,12 +62,13 @@ Deno.test("an invalid migration step or index name throws an error that names th
 
 Deno.test("a migration that fails names the item and the reason", () => {
   let calls = 0;
+  const drops = { drops: ["*"] };
   const failures: [string, unknown][] = [
     ["_machine/orders/#a0 has failed: the conversion has returned nothing", each("orders", () => {})],
     ["cannot store NaN", each("orders", () => ({ email: "", cents: NaN }))],
     ["must not be async", each("orders", (order) => Promise.resolve(order))],
-    ["another value each time", each("orders", () => ({ email: "", cents: calls++ }))],
-    ["the index orders.byEmail must return a list", each("orders", () => ({}))],
+    ["another value each time", each("orders", () => ({ email: "", cents: calls++ }), drops)],
+    ["the index orders.byEmail must return a list", each("orders", () => ({}), drops)],
     ["walk cannot set other keys", walk("orders", ({ orders }, [, order]) => orders!.set(9, order))],
     ["migration 2 has failed: SyntaxError", () => JSON.parse("{")],
   ];

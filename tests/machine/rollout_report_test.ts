@@ -6,7 +6,7 @@ import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
-import { BY_PRICE, CENTS, Cents, EUROS, Euros } from "./shops.ts";
+import { BY_PRICE, CENTS, Cents, EUROS, Euros, SAME_CALLS } from "./shops.ts";
 import type { Commit } from "../../src/store/operations.ts";
 import { callOf } from "../../src/machine/run/call.ts";
 import { machineOptions } from "./machines.ts";
@@ -167,7 +167,7 @@ Deno.test("status reports a migration that waits for space, and advises raising 
   cluster.write({ value: null, steps: [], quota: 2000 });
   cluster.command("fill", 1);
   const data = each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) }));
-  deploy(cluster, machine({ ...CENTS, versions: { 2: { data, calls: {} } } }), "A", "B");
+  deploy(cluster, machine({ ...CENTS, versions: { 2: { data, calls: SAME_CALLS } } }), "A", "B");
   await assertSeen(cluster, "C ready, status fails: switch_failed", "waits for room", "raise the quota");
 });
 

@@ -24,6 +24,9 @@ export const Euros = machine(EUROS);
 
 const orders = collection<number, Order>().index("byEmail", (order) => [order.email]);
 
+/** All builds take and return cents. */
+export const SAME_CALLS = { put: "same", remove: "same", cents: "same", of: "same" } as const;
+
 export const CENTS = machineOptions({
   name: "shop",
   versions: {
@@ -32,7 +35,7 @@ export const CENTS = machineOptions({
         if (euros < 0) throw new Error("a negative price");
         return { email, cents: euros * 100 };
       }),
-      calls: {},
+      calls: SAME_CALLS,
     },
   },
   collections: { orders },

@@ -1,6 +1,8 @@
 // Extracts the command generator and invariant from a state machine's definition.
 import { synchronous } from "../../machine/define/calls.ts";
 import type { MachineDefinition, Schema } from "../../machine/machine.ts";
+import { standaloneOf } from "../../machine/define/standalone.ts";
+import { oldestFor } from "../../machine/migrations/call_changes.ts";
 import { programOf, type Replicable } from "../../machine/program.ts";
 import { bind, Call, withoutUndefined } from "../../machine/run/call.ts";
 
@@ -62,7 +64,7 @@ export function optionsOf(definition: object): MachineDefinition<Schema, object,
  */
 export function boundSampleOf(machine: Replicable): TestedDefinition["sample"] {
   const { sample, version } = definitionOf(machine);
-  const sinceOf = (name: string) => programOf(machine)!.calls!.unchangedSince("commands", name, version);
+  const sinceOf = (name: string) => oldestFor(standaloneOf(machine).definition, "commands", name, version);
   return (...given) => {
     const call = sample(...given);
     return bind(call, { since: Math.max(1, ...new Call("command", call).names.map(sinceOf)), version });

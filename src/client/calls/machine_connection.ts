@@ -1,5 +1,5 @@
 // Implements `client.connect`: checks and encodes each call, binds it to a version, and throws if it fails.
-import { type CallChanges, unchangedSince } from "../../machine/migrations/call_changes.ts";
+import { oldestFor, type Versions } from "../../machine/migrations/call_changes.ts";
 import type { CallTable } from "../../machine/program.ts";
 import { argumentError, bind, withoutUndefined } from "../../machine/run/call.ts";
 import { fromJson } from "../../common/json.ts";
@@ -23,11 +23,10 @@ const NO_VERSION = "connect needs the version of the calls: " +
   "pass the machine, as in connect(Shop), or its version, as in connect<typeof Shop>({ version: 1 })";
 
 /** What a client reads of a machine's definition. */
-export interface MachineOutline {
+export interface MachineOutline extends Versions {
   readonly version?: number;
   readonly commands: object;
   readonly actions?: unknown;
-  readonly calls?: CallChanges;
 }
 
 /** A `Connection` without the types of its machine. The calls are arrow functions, so that they can be passed on. */
@@ -143,7 +142,7 @@ export class MachineConnection {
   #encode(table: CallTable, name: string, argument: unknown, version: number): string {
     const text = JSON.stringify(withoutUndefined([name, argument]));
     if (isBuiltIn(name)) return text;
-    return bind(text, { since: unchangedSince(this.#definition?.calls ?? {}, table, name, version), version });
+    return bind(text, { since: oldestFor(this.#definition ?? {}, table, name, version), version });
   }
 }
 

@@ -5,6 +5,7 @@ import type { DeclaredModel } from "../migrations/data_model.ts";
 import { RefusalError } from "../../store/refusals.ts";
 import { TimerCall } from "../timers/timer_versions.ts";
 import { isClosedBy } from "../deploys/layout.ts";
+import { misfitsOfCall } from "../timers/timer_checks.ts";
 import { timerCall } from "../timers/timers.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 
@@ -36,6 +37,9 @@ export function declaredActions(catalog: Catalog, model: DeclaredModel): Declare
         if (call === null) throw new Error("add a conversion to calls, and retry it");
         // The converted argument has the same limits.
         timerCall(name, call[1], [name]);
+        // The worker gets the whole argument, so a field that the schema lacks, as after a rollback, is not dropped.
+        const misfit = misfitsOfCall(calls, call).find(({ isUnknownField }) => !isUnknownField);
+        if (misfit !== undefined) throw new Error(`${misfit.text}: add a version that converts it, and retry it`);
         return call[1];
       };
     },

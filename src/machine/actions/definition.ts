@@ -1,8 +1,14 @@
 // The public types of actions.
 import type { Arguments, Names } from "../define/definition.ts";
+import type { StandardSchema } from "../define/schema.ts";
 
-/** How an action is retried. Each action keeps the options with which it was scheduled. */
+/** What an action takes, and how it is retried. It keeps the retry options with which it was scheduled. */
 export interface ActionOptions<Argument = unknown> {
+  /**
+   * A Standard Schema for the argument, from which its type is inferred. It only checks: its defaults and
+   * transformations are never applied.
+   */
+  readonly argument?: StandardSchema<unknown, Argument>;
   /** The maximum number of attempts. The default is 20, which last for about six hours. */
   readonly attempts?: number | undefined;
   /** The longest pause after the first failed attempt. It doubles each time, up to an hour. The default is 1,000. */

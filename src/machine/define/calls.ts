@@ -81,13 +81,18 @@ export class Handlers {
   }
 
   /** Runs the command, or the list of commands, that the value contains. */
-  command(state: unknown, command: SingleCall, place: CommandPlace, timers: Timers): string | undefined {
+  command(
+    stateAt: (position: number) => unknown,
+    command: SingleCall,
+    place: CommandPlace,
+    timers: Timers,
+  ): string | undefined {
     const { calls, isList } = parseCommands(command.text, this.names.commands);
     if (this.#commands[calls[0]![0]]!.length <= 1) refuseMisplacedKey(calls[0]!, command);
     const context = Object.assign(momentAt(place), { timers });
     const results: unknown[] = [];
     for (const [name, argument] of calls) {
-      const result = synchronous(name, this.#commands[name]!(state, argument, context));
+      const result = synchronous(name, this.#commands[name]!(stateAt(results.length), argument, context));
       // Nobody gets the result of a timer.
       results.push(command.kind === "command" ? checkedJson("the answer", result, "answer") : null);
     }

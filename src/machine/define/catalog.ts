@@ -3,7 +3,14 @@ import { entryOf, refuseDuplicate, splitUnique } from "../indexes/index_entry.ts
 import { indexView, openIndex } from "../indexes/index_view.ts";
 import { isClosedBy, type Layout, parseLayout, stepsAhead, versionIn } from "../deploys/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine_keys.ts";
-import { CONVERSION_FAILED, type DeployRecord, type IndexFunction, type Keys } from "../program.ts";
+import {
+  type CallTable,
+  CONVERSION_FAILED,
+  type DeployRecord,
+  type IndexFunction,
+  type Keys,
+  type UnlistedCall,
+} from "../program.ts";
 import { dataModelOf, type DeclaredModel } from "../migrations/data_model.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import { type DeclaredCollection, declaredCollections } from "./declaration.ts";
@@ -14,6 +21,7 @@ import { checkNameOf, checkSchemas, recordFields, RollbackGuard } from "./item_c
 import { misfitError } from "./misfits.ts";
 import { misfitsOf } from "./item_schemas.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
+import { isLostField } from "../migrations/lost_fields.ts";
 import { describeThrown } from "../run/machine_errors.ts";
 
 /** What a call needs to open a collection. `indexes` has the function of each declared index. */
@@ -46,6 +54,9 @@ export class Catalog {
       });
       this.indexes.push(...indexes);
       this.#prepared.push({ declared, indexes, check: this.#writeCheckOf(declared, indexes) });
+      if (schemas === null && this.model.steps.some(({ kind, target }) => kind === "each" && target === storedName)) {
+        this.checks.push(onlyLostFields(this.#functionOf(storedName, checkNameOf(declared), () => null)));
+      }
       if (schemas === null) continue;
       this.checks.push(this.#functionOf(storedName, checkNameOf(declared), (id, text) => {
         const misfits = misfitsOf(schemas, id, text);
@@ -90,14 +101,45 @@ export class Catalog {
     return { name, prefix, open };
   }
 
-  /** Returns the collections for a command or query. */
-  open(keys: Keys): Record<string, object> {
+  /** Returns whether a step of this version can change the items of a collection. */
+  #converts(version: number, collection: string): boolean {
+    const steps = this.model.steps.filter((step) => step.version === version && step.kind !== "eachTimer");
+    return isClosedBy(steps, collection) || steps.some(({ target }) => target === collection);
+  }
+
+  /**
+   * Says why an unlisted call will probably be refused. Only running it shows which collections it uses, so this looks
+   * for their names in its source text.
+   */
+  suspicionOf(table: CallTable, unlisted: UnlistedCall): string | undefined {
+    const current = this.calls.nameIn(table, unlisted.name, unlisted.version, this.model.version) ?? "";
+    const words = String(Object(this.definition[table])[current] ?? "").split(/[^\w$-]+/);
+    const used = this.collections.values()
+      .find(({ name, storedName }) => words.includes(name) && this.#converts(unlisted.version, storedName));
+    return used && describeUnlisted(unlisted, used.name);
+  }
+
+  /** Returns the collections for a command or query. It ends with `code` if it uses one that it may misread. */
+  open(
+    keys: Keys,
+    unlisted?: readonly UnlistedCall[],
+    code: Parameters<Keys["defer"]>[1] = "outdated_call",
+  ): Record<string, object> {
     const { steps, deploy } = this.#parse(keys.get(LAYOUT_KEY));
     const collections: Record<string, object> = {};
     for (const { declared, indexes, check } of this.#prepared) {
       const name = declared.storedName;
+      const old = unlisted?.find(({ version }) => this.#converts(version, name));
+      if (old !== undefined) {
+        collections[declared.name] = closedCollection(
+          declared,
+          () => keys.defer(describeUnlisted(old, declared.name), code),
+        );
+        continue;
+      }
       if (steps.length > 0 && isClosedBy(steps, name)) {
-        collections[declared.name] = closedCollection(keys, declared);
+        const text = `the collection ${declared.name} is being migrated: try again later, and see paxos status`;
+        collections[declared.name] = closedCollection(declared, () => keys.defer(text));
         continue;
       }
       const items = steps.length === 0 ? new Items(keys, name) : new ConvertingItems(keys, name, this.model, steps);
@@ -134,11 +176,34 @@ function convertForIndex(items: ConvertingItems, id: string, text: string): stri
   }
 }
 
-/** Stands for a collection that a `walk` uses. A call that only receives it goes on. */
-function closedCollection(keys: Keys, { name, indexes }: DeclaredCollection): object {
-  const wait = (): never =>
-    keys.defer(`the collection ${name} is being migrated: try again later, and see paxos status`);
-  const reads = { scan: wait, count: wait };
+/** Without schemas, any other failure of a conversion is left to the migration, which halts and loses nothing. */
+function onlyLostFields({ name, prefix, open }: IndexFunction): IndexFunction {
+  return {
+    name,
+    prefix,
+    isForMigration: true,
+    open(keys) {
+      const convert = open(keys);
+      return (key, text) => {
+        try {
+          return convert(key, text);
+        } catch (error) {
+          if (isLostField((error as Error).cause)) throw error;
+          return null;
+        }
+      };
+    },
+  };
+}
+
+function describeUnlisted({ name, version }: UnlistedCall, collection: string): string {
+  return `version ${version} converts ${collection}, and does not list ${name}, whose older calls may be misread: ` +
+    `give it a conversion in that version's calls, or "same" if its argument and answer have not changed`;
+}
+
+/** Stands for a collection that a call must not use. A call that only receives it goes on. */
+function closedCollection({ indexes }: DeclaredCollection, refuse: () => never): object {
+  const reads = { scan: refuse, count: refuse };
   const views = Object.fromEntries(indexes.map(({ name }) => [name, reads]));
-  return { get: wait, set: wait, delete: wait, ...reads, ...views };
+  return { get: refuse, set: refuse, delete: refuse, ...reads, ...views };
 }

@@ -188,7 +188,8 @@ export interface Timers {
    * Runs a command once, or offers an action to its workers, when `now` has reached `at`, in Unix milliseconds. Returns
    * the ID of the timer or action.
    *
-   * @throws {Error} If `at` looks like a delay, the command is unknown, or the argument is too large or not JSON.
+   * @throws {Error} If `at` looks like a delay, the command is unknown, or the argument is too large, is not
+   * JSON, or does not fit its schema.
    */
   schedule<Given extends [argument?: unknown], Later = unknown>(
     at: number,
@@ -238,6 +239,8 @@ export interface PagedStep {
   readonly run: (...given: never[]) => unknown;
   /** The only collections that a `walk` closes. */
   readonly uses?: readonly string[];
+  /** The fields that an `each` or `eachTimer` may drop without reading them. */
+  readonly drops?: readonly string[] | undefined;
 }
 
 /** A step of a migration. A plain function runs once, with the limits of a command. */
@@ -251,6 +254,8 @@ export interface CallConversion {
   readonly as?: string;
   /** Returns the new argument for an old one. */
   readonly argument?: (old: never) => unknown;
+  /** The fields that `argument` may drop without reading them, as for {@link each}. */
+  readonly drops?: readonly string[];
   /** Returns the answer that the old caller expects, for a new one. */
   readonly answer?: (answer: never) => unknown;
 }

@@ -1,5 +1,5 @@
 import { IndexLayer, IndexOverlay } from "../indexes/layers.ts";
-import { type Program, PROGRAM_INTERFACE } from "../program.ts";
+import { type Program, PROGRAM_INTERFACE, type UnlistedCall } from "../program.ts";
 import { Workspace } from "../run/workspace.ts";
 import { isRecurrenceKey, periodsOf } from "../timers/recurrences.ts";
 import { tryParse } from "../../common/json.ts";
@@ -9,9 +9,10 @@ import { Handlers } from "./calls.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 import { Page } from "../migrations/page.ts";
 import { changesOlderTimers, TimerCall } from "../timers/timer_versions.ts";
+import { timerChecks } from "../timers/timer_checks.ts";
 import { timersOf } from "../timers/timers.ts";
 import type { Catalog } from "./catalog.ts";
-import { schemaOf } from "./schema.ts";
+import { schemaOf } from "./with_schema.ts";
 import { outlineOf } from "./schema_outline.ts";
 import { repair } from "./repair.ts";
 
@@ -43,6 +44,11 @@ export function createProgram(catalog: Catalog): Program {
       unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
       changedIn: (table, name) => calls.changedIn(table, name),
       convert: calls.convert,
+      suspicions: (version) =>
+        (["commands", "queries"] as const).flatMap((table) =>
+          calls.names[table].flatMap((name) => calls.unlisted(table, name, version))
+            .flatMap((unlisted) => catalog.suspicionOf(table, unlisted) ?? [])
+        ),
       canRunTimer: (value, deploy, steps) => {
         const name = new TimerCall(calls, deploy, tryParse(value)).nameAfter(steps);
         return name !== null && calls.isCurrent("commands", name);
@@ -59,33 +65,41 @@ export function createProgram(catalog: Catalog): Program {
         definition.queries,
         ...Object.values(calls.changes).flatMap(Object.values).map((change) => change ?? {}),
         indexes.map(({ keyOf }) => keyOf),
-        model.steps.map(({ run }) => run),
+        model.steps.map(({ run, drops = [] }) => [run, drops]),
+        Object.values(definition.sameCalls).map(Object.keys),
       ].map((functions) => sourceOf(functions)).join(),
     },
     migrate: (keys, place) => new Page(catalog, keys, place).run(),
     indexes: catalog.indexes,
     collections: [...catalog.collections.keys()],
-    checks: catalog.checks,
+    checks: [...catalog.checks, ...timerChecks(catalog)],
     describeSchemas: () =>
       [
         ...[...catalog.collections.values()].flatMap(({ schemas }) => [schemas?.key, schemas?.value]),
-        ...[definition.commands, definition.queries ?? {}].flatMap(Object.values).map(schemaOf),
+        ...calls.schemas.values(),
+        ...Object.values(definition.queries ?? {}).map(schemaOf),
       ].map(outlineOf).join(),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
     hasCommand: (name) => calls.isCurrent("commands", name) || calls.isRenamed(name),
     command(keys, command, place) {
-      const collections = catalog.open(keys);
+      let unlisted: readonly UnlistedCall[] | undefined;
       if (command.kind === "timer") {
         // The nodes schedule a recurring command themselves, so it counts as a call of the build's own version.
         const deploy = isRecurrenceKey(command.key) ? {} : catalog.deployIn(keys);
-        const call = new TimerCall(calls, deploy, tryParse(command.text)).in(calls.version, model.steps);
+        const timer = new TimerCall(calls, deploy, tryParse(command.text));
+        const call = timer.in(calls.version, model.steps);
         if (call === null) keys.defer("the timer is from an earlier version, and has no conversion: add one to calls");
         command = { ...command, text: JSON.stringify(call) };
+        unlisted = timer.unlisted;
       }
-      return handlers.command(collections, command, place, timersOf(keys, catalog, names.commands, place));
+      // A timer must wait for a build that lists it, and not fail.
+      const first = unlisted ? catalog.open(keys, unlisted, "unavailable") : catalog.open(keys, keys.unlisted?.[0]);
+      const collectionsAt = (position: number): object =>
+        position === 0 || keys.unlisted === undefined ? first : catalog.open(keys, keys.unlisted[position]);
+      return handlers.command(collectionsAt, command, place, timersOf(keys, catalog, names.commands, place));
     },
-    query: (keys, key, place, taker) => handlers.query(catalog.open(keys), key, place, taker),
+    query: (keys, key, place, taker) => handlers.query(catalog.open(keys, keys.unlisted?.[0]), key, place, taker),
     inspect(saved) {
       const { rows } = new Contents();
       rows.load(saved);

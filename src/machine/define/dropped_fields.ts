@@ -4,7 +4,7 @@
 import { isObjectPrototype } from "../../common/json.ts";
 import { type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
 
-type Field = readonly (string | number)[];
+export type Field = readonly (string | number)[];
 type Container = Record<PropertyKey, unknown>;
 
 /** Maximum extra validations of a value, which keeps the time linear. Undecided fields then count as used. */
@@ -15,7 +15,11 @@ const MAX_PROBES = 64;
  * must be as it was before the validation, since some schemas change it in place.
  */
 export function droppedFields(schema: StandardSchema, input: unknown, output: unknown): Path[] {
-  const missing = missingFields(input, output, [], []);
+  return ignoredFields(schema, input, output, missingFields(input, output));
+}
+
+/** Returns those of the `missing` fields, or parts of them, on which the output does not depend. */
+export function ignoredFields(schema: StandardSchema, input: unknown, output: unknown, missing: Field[]): Field[] {
   if (missing.length === 0) return [];
   const dropped: Field[][] = [];
   const groups = [missing];
@@ -31,7 +35,12 @@ export function droppedFields(schema: StandardSchema, input: unknown, output: un
 }
 
 /** Adds to `found` the outermost parts of `input` that `output` does not have in the same place. */
-function missingFields(input: unknown, output: unknown, path: (string | number)[], found: Field[]): Field[] {
+export function missingFields(
+  input: unknown,
+  output: unknown,
+  path: (string | number)[] = [],
+  found: Field[] = [],
+): Field[] {
   if (input === output || !isPlain(input)) return found;
   for (const name of Array.isArray(input) ? input.keys() : Object.keys(input)) {
     const part = input[name];
@@ -67,7 +76,7 @@ function narrow(input: unknown, fields: Field[], issues: NonNullable<Validation[
   const isUsed = (field: Field) => fields.length === 1 || named.has(idOf(field));
   const used = fields.filter(isUsed);
   if (used.length === 0) return [fields.slice(0, fields.length >> 1), fields.slice(fields.length >> 1)];
-  const inner = used.flatMap((field) => missingFields(valueAt(input, field), undefined, [...field], []));
+  const inner = used.flatMap((field) => missingFields(valueAt(input, field), undefined, [...field]));
   return [fields.filter((field) => !isUsed(field)), inner];
 }
 
@@ -104,7 +113,7 @@ function isPlain(value: unknown): value is Container {
   return Array.isArray(value) || isObjectPrototype(Object.getPrototypeOf(value) ?? Object.prototype);
 }
 
-function valueAt(root: unknown, field: Field): unknown {
+export function valueAt(root: unknown, field: Field): unknown {
   return field.reduce((value, name) => (value as Container)[name], root);
 }
 

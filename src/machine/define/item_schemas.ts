@@ -26,7 +26,7 @@ export function unknownFieldKind(name: PropertyKey): string {
   return `unknown ${String(name)}`;
 }
 
-function check(schema: StandardSchema, read: () => unknown, part: "key" | "value"): Misfit[] {
+export function check(schema: StandardSchema, read: () => unknown, part: "key" | "value"): Misfit[] {
   const { value: output, issues } = validate(schema, read(), "a collection's schema");
   // A schema may change its input, as by filling in a default.
   const item = read();

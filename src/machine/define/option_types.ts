@@ -56,8 +56,9 @@ export interface MachineVersion<Name extends PropertyKey = string> {
   /**
    * The commands and queries whose name, argument or answer has changed, by their previous names, or `{}` for none. The
    * conversions serve old processes, old web pages and waiting timers. A removed call has `null`.
+   * One that uses a collection which `data` converts, but has not changed, has `"same"`.
    */
-  readonly calls: Readonly<Record<string, CallConversion | null>>;
+  readonly calls: Readonly<Record<string, CallConversion | "same" | null>>;
 }
 
 /** The options of `machine`. Values, arguments and results must be JSON. */
@@ -126,8 +127,10 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks, Actions = unknow
   readonly version: number;
   /** The `data` of each version. */
   readonly migrations: Readonly<Record<number, MigrationStep<never> | readonly MigrationStep<never>[]>>;
-  /** The `calls` of each version. */
-  readonly calls: Readonly<Record<number, MachineVersion["calls"]>>;
+  /** The `calls` of each version that have changed. */
+  readonly calls: Readonly<Record<number, Readonly<Record<string, CallConversion | null>>>>;
+  /** @internal */
+  readonly sameCalls: Readonly<Record<number, Readonly<Record<string, "same">>>>;
   /** The functions that change the collections. */
   readonly commands: Calls;
   /** The functions that read the collections. */

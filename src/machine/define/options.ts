@@ -2,7 +2,7 @@
 import { PORTING_ADVICE } from "../program.ts";
 import { isAction } from "../actions/declaration.ts";
 import type { Schema } from "./collection_types.ts";
-import { parametersOf } from "./schema.ts";
+import { parametersOf } from "./with_schema.ts";
 import type { KeyedDefinition, MachineDefinition, MachineVersion } from "./option_types.ts";
 
 const OPTIONS = [
@@ -28,11 +28,16 @@ export function definitionOf(
   checkSettings(given);
   const { versions = {}, timeLimitMs, idempotencyTtlMs, ...rest } = given;
   const entries = entriesOf(given.name, versions);
+  const callsWhere = (isWanted: (change: unknown) => boolean): object =>
+    Object.fromEntries(entries.map(([number, { calls }]) => {
+      return [number, Object.fromEntries(Object.entries(calls).filter(([, change]) => isWanted(change)))];
+    }));
   return {
     ...rest,
     version: entries.at(-1)?.[0] ?? 1,
     migrations: Object.fromEntries(entries.map(([number, { data = [] }]) => [number, data])),
-    calls: Object.fromEntries(entries.map(([number, { calls }]) => [number, calls])),
+    calls: callsWhere((change) => change !== "same"),
+    sameCalls: callsWhere((change) => change === "same"),
     timeLimitMs: timeLimitMs ?? DEFAULT_TIME_LIMIT_MS,
     idempotencyTtlMs: idempotencyTtlMs ?? DEFAULT_IDEMPOTENCY_TTL_MS,
   } as KeyedDefinition<Schema, object, object>;

@@ -21,5 +21,8 @@ export function runBound(
     );
   }
   if (current <= version) return run(unbound);
-  return calls.convert(kind === "query" ? "queries" : "commands", unbound, version, run);
+  return calls.convert(kind === "query" ? "queries" : "commands", unbound, version, (converted, unlisted) => {
+    keys.unlisted = unlisted;
+    return run(converted);
+  });
 }

@@ -8,8 +8,9 @@ import { isMigration } from "../run/maintenance_updates.ts";
 import { unavailable } from "./data_version.ts";
 import { Call, callOf } from "../run/call.ts";
 import type { Blocker } from "./layout.ts";
-import { type Refusal, REFUSALS } from "../../store/refusals.ts";
+import { markOf, type Refusal, REFUSALS } from "../../store/refusals.ts";
 import { isRecorded } from "./build_record.ts";
+import { refusalOf } from "../run/machine_errors.ts";
 import { indexRank } from "../indexes/index_health.ts";
 import type { Rollout } from "./rollout.ts";
 import { unusableBuildFindings } from "./rollout_report.ts";
@@ -204,6 +205,15 @@ export class CallRouting {
   refusalOfQuery(text: string): Refusal | null {
     const blocker = this.#blockerOfAll;
     return blocker === null ? this.#refusalOfName(new Call("query", text)) : unavailable(blocker);
+  }
+
+  /** Returns the refusal of a call that has failed on an unknown field, if another member's build may know that. */
+  refusalOfField(error: unknown): Refusal | null {
+    const { isUnknownField, redactedText = refusalOf(error).text } = markOf(error);
+    if (!isUnknownField || !(this.isMixed || this.rollout.builds.isUninformed)) return null;
+    return REFUSALS.unavailable(
+      `finish the deploy, because the build of node ${this.node.name} refuses the call: ${redactedText}`,
+    );
   }
 
   /** Returns the refusal of a call whose name this node lacks, unless all members are known to lack it. */

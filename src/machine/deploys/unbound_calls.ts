@@ -34,6 +34,18 @@ export class UnboundCalls {
   }
 
   get findings(): FindingReport<FindingCode>[] {
+    return [...this.#unlistedFindings, ...this.#unboundFindings];
+  }
+
+  /** Reports before a version takes effect which old calls it will probably refuse. */
+  get #unlistedFindings(): FindingReport<FindingCode>[] {
+    const { program, dataVersion: { version, isEmpty } } = this.node.state;
+    const [text] = isEmpty ? [] : program.calls.suspicions(version);
+    const next = "do that before the version takes effect, or its old callers will be refused";
+    return text === undefined ? [] : [{ code: "unlisted_calls", text, next }];
+  }
+
+  get #unboundFindings(): FindingReport<FindingCode>[] {
     const { env, name: self } = this.node;
     const names = [...this.#seenAtMs].filter(([, atMs]) => env.now() < atMs + REPORTED_MS).map(([name]) => name);
     if (names.length === 0) return [];

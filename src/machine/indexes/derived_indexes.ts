@@ -5,7 +5,7 @@ import type { Row } from "../../store/steps.ts";
 import type { Store } from "../../store/store.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
 import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../deploys/layout.ts";
-import type { IndexFunction, IndexOutage, Program } from "../program.ts";
+import { type IndexFunction, type IndexOutage, type Program, TIMERS } from "../program.ts";
 import { ALL_KEYS, type IndexEntries, type IndexSource, itemKeyOf, keysOf } from "./layers.ts";
 import { MAX_MISFITS } from "./misfits.ts";
 import { DerivedIndex } from "./derived_index.ts";
@@ -110,11 +110,15 @@ export class DerivedIndexes implements IndexSource {
     if (steps === null) this.#tasks = [];
     else if (!isProgress) this.#tasks = this.#create(contents);
     else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
+    if (data.isEmpty || (steps?.length === 0 && data.version === this.program.model.version)) {
+      this.#tasks = this.#tasks.filter(({ definition }) => !definition.isForMigration);
+    }
     this.#all = this.#tasks.filter(({ isCheck }) => !isCheck);
     // An `eachTimer` closes the machine, but changes no item, so it is no reason to delay a comparison with the build.
     const ofItems = steps?.filter(({ kind }) => kind !== "eachTimer");
     for (const index of this.#tasks) {
-      const collection = index.definition.name.split(".")[0]!;
+      // The names of the checks of timers and actions start with a dot.
+      const collection = index.definition.name.split(".")[0] || TIMERS;
       index.awaitsMigration = isClosedBy(index.findsMisfits ? ofItems! : steps!, collection);
       index.awaitsWalk = steps!.some(({ kind, target, uses = [target] }) =>
         kind === "walk" && uses.includes(collection)

@@ -92,8 +92,11 @@ const FOR_REJECTED = "if a field was renamed or has changed, add a version whose
   `new, you can instead make it optional; if you have removed an allowed value, allow it again, or change the items ${REPAIR}`;
 const FOR_UNKNOWN = "if the field was renamed, add a version whose data converts the items; to remove it, add one " +
   "that drops it; otherwise declare it in the schema";
+const FOR_WAITING = "if the argument has changed, add a version that converts it in calls: { NAME: { argument } }, " +
+  "or correct that version; if a field is new, you can instead make it optional";
 
 function schemaMisfits({ definition: { name }, misfits }: DerivedIndex): Misfits[] {
+  const isWaiting = name.startsWith(".");
   return Array.from(misfits.kinds, ([kind, { isUnknownField, texts, hasMore }]) => {
     const count = hasMore ? MAX_MISFITS : texts.size;
     return {
@@ -101,9 +104,11 @@ function schemaMisfits({ definition: { name }, misfits }: DerivedIndex): Misfits
       kind,
       count,
       isUnknownField,
-      summary: `the schema of ${subjectOf(name)} ${isUnknownField ? "lacks a field of" : "rejects"} ${items(count)}`,
+      summary: isWaiting
+        ? `the build does not fit ${atLeast(count)} of the waiting ${subjectOf(name).slice(1)}`
+        : `the schema of ${subjectOf(name)} ${isUnknownField ? "lacks a field of" : "rejects"} ${items(count)}`,
       example: texts.entries().next().value!.join(": "),
-      next: isUnknownField ? FOR_UNKNOWN : FOR_REJECTED,
+      next: isWaiting ? FOR_WAITING : isUnknownField ? FOR_UNKNOWN : FOR_REJECTED,
     };
   });
 }

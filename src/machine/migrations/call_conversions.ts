@@ -2,11 +2,14 @@ import { type Call, parseCommands, parseQuery, synchronous, withinResultLimit } 
 import { checkedJson } from "../define/plain_json.ts";
 import type { CallConversion, Schema } from "../define/collection_types.ts";
 import type { KeyedDefinition } from "../define/option_types.ts";
-import { type CallChanges, changeIn, isNewName, parseCallName } from "./call_changes.ts";
-import type { CallHistory, CallTable } from "../program.ts";
+import { type CallChanges, changeIn, isListed, isNewName, parseCallName } from "./call_changes.ts";
+import type { CallHistory, CallTable, UnlistedCall } from "../program.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { fromJson } from "../../common/json.ts";
 import { policiesOf, type RetryPolicy } from "../actions/declaration.ts";
+import type { StandardSchema } from "../define/schema.ts";
+import { schemaOf } from "../define/with_schema.ts";
+import { checkDrops, convertArgument } from "./lost_fields.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
 
@@ -17,7 +20,12 @@ export interface ConversionPath {
   readonly conversions: readonly CallConversion[];
 }
 
-const PARTS: Readonly<Record<string, string>> = { as: "string", argument: "function", answer: "function" };
+const PARTS: Readonly<Record<string, string>> = {
+  as: "string",
+  argument: "function",
+  answer: "function",
+  drops: "object",
+};
 
 export function isConvertible(change: CallConversion | null | undefined): change is CallConversion {
   return (change?.as ?? change?.argument ?? change?.answer) !== undefined;
@@ -25,10 +33,14 @@ export function isConvertible(change: CallConversion | null | undefined): change
 
 /** Each function gets JSON, as it would from a caller, and as the next version's code would. */
 function convertPart(conversions: readonly CallConversion[], part: "argument" | "answer", given: unknown): unknown {
-  return conversions.reduce((value, { [part]: convert }) => {
+  return conversions.reduce((value, { [part]: convert, drops }) => {
     if (convert === undefined) return value;
-    const converted = synchronous(`the conversion of an ${part}`, convert(value as never), "call");
-    checkedJson(`the converted ${part}`, converted, part === "answer" ? part : "value");
+    const run = (old: unknown): unknown => {
+      const result = synchronous(`the conversion of an ${part}`, convert(old as never), "call");
+      return checkedJson(`the converted ${part}`, result, part === "answer" ? part : "value");
+    };
+    // An old caller never had the fields that the conversion of an answer leaves out.
+    const converted = part === "answer" ? run(value) : convertArgument(value, run, drops);
     if (converted !== undefined) return fromJson(JSON.stringify(converted));
     if ((value ?? null) === null) return undefined;
     throw machineFailure(`the conversion of an ${part} has returned nothing: return the ${part}, or null`);
@@ -43,17 +55,25 @@ export class CallConversions {
   readonly names: Readonly<Record<CallTable, string[]>>;
   /** In `calls`, they count as commands. */
   readonly actions: ReadonlyMap<string, RetryPolicy>;
+  /** The schemas for the arguments of commands and actions. */
+  readonly schemas: ReadonlyMap<string, StandardSchema>;
   /** The versions whose lists have entries, in order. */
   readonly changed: readonly number[];
 
   constructor(private readonly definition: Definition) {
-    const { version, calls, commands, queries = {} } = definition;
+    const { version, calls, sameCalls, commands, queries = {}, actions } = definition;
     this.version = version;
     this.changes = calls;
     this.actions = policiesOf(definition);
     this.names = { commands: Object.keys(commands), queries: Object.keys(queries) };
+    const schemas = [
+      ...Object.entries(commands).map(([name, run]) => [name, schemaOf(run)] as const),
+      ...Object.entries(Object(actions)).map(([name, declared]) => [name, Object(declared).argument] as const),
+    ];
+    this.schemas = new Map(schemas.filter(([, schema]) => schema !== undefined));
     for (const [number, list] of Object.entries(calls)) {
       for (const [key, change] of Object.entries(list)) this.#declare(Number(number), key, change);
+      for (const key of Object.keys(sameCalls[Number(number)]!)) this.#declare(Number(number), key, {});
     }
     this.changed = Object.keys(calls).map(Number).filter((version) => Object.keys(calls[version]!).length > 0);
   }
@@ -64,9 +84,11 @@ export class CallConversions {
       typeof change !== "object" || Object.entries(change ?? {}).some(([part, value]) => PARTS[part] !== typeof value)
     ) {
       throw new Error(
-        `${subject} is invalid: give it a name as "as", functions as "argument" and "answer", or nothing: {}`,
+        `${subject} is invalid: give it a name as "as", functions as "argument" and "answer", or nothing: {}. ` +
+          'If it has not changed, write "same"',
       );
     }
+    checkDrops(change?.drops, subject);
     const [candidates, name] = parseCallName(key);
     const currentIn = (table: CallTable): string | null => this.nameIn(table, name, version - 1, this.version);
     const isRemoved = candidates.some((table) => currentIn(table) === null);
@@ -113,6 +135,16 @@ export class CallConversions {
     return this.changed.findLast((version) => changeIn(this.changes[version], table, name) !== undefined);
   }
 
+  /** Returns the later versions that say nothing about a call of version `from`. */
+  unlisted(table: CallTable, name: string, from: number): UnlistedCall[] {
+    const found: UnlistedCall[] = [];
+    for (let version = this.version; version > from && this.changes[version] !== undefined; version--) {
+      const then = this.nameIn(table, name, from, version - 1);
+      if (then !== null && !isListed(this.definition, version, table, then)) found.push({ name: then, version });
+    }
+    return found;
+  }
+
   /** The oldest version whose calls can all be converted. */
   get oldest(): number {
     let { version } = this;
@@ -144,9 +176,10 @@ export class CallConversions {
     const paths = calls.map(([name]) => this.pathOf(table, name, from, listed));
     const stuck = paths.find(({ version }) => version < this.version);
     if (stuck !== undefined) throw new RefusalError(REFUSALS.outdatedCall(from, stuck.version + 1));
-    if (paths.every(({ conversions }) => conversions.length === 0)) return run(text);
+    const unlisted = calls.map(([name]) => this.unlisted(table, name, from));
+    if (paths.every(({ conversions }) => conversions.length === 0)) return run(text, unlisted);
     const converted = paths.map((path, position) => callAfter(path, calls[position]![1]));
-    const result = run(JSON.stringify(isList ? converted : converted[0]));
+    const result = run(JSON.stringify(isList ? converted : converted[0]), unlisted);
     const parsed = result === undefined ? undefined : fromJson(result);
     const answers = (isList ? parsed as unknown[] : [parsed])
       .map((answer, position) => convertPart(paths[position]!.conversions.toReversed(), "answer", answer));

@@ -4,11 +4,15 @@ import type { Schema } from "../define/collection_types.ts";
 import type { KeyedDefinition } from "../define/option_types.ts";
 import { type DeclaredCollection, storedNameOf } from "../define/declaration.ts";
 import { changeIn, isNewName } from "./call_changes.ts";
+import { checkDrops } from "./lost_fields.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
 type Collections = ReadonlyMap<string, DeclaredCollection>;
 
-export type DeclaredStep = PlannedStep & { readonly run: (...given: unknown[]) => unknown };
+export type DeclaredStep = PlannedStep & {
+  readonly run: (...given: unknown[]) => unknown;
+  readonly drops: readonly string[] | undefined;
+};
 
 export interface DeclaredModel extends DataModel {
   readonly steps: readonly DeclaredStep[];
@@ -38,7 +42,8 @@ function stepsOf(
   const subject = `migration ${version} of ${name}`;
   return [migrations[version]!].flat().map((step, position, { length }) => {
     const named = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
-    const { kind, run } = named;
+    const { kind, run, drops } = named;
+    checkDrops(drops, subject);
     // With stored names, a step keeps its ID when its collection is renamed.
     const target = kind === "eachTimer" ? named.target : storedNameOf(collections, named.target);
     const uses: string[] | undefined = named.uses?.map((used: string) => storedNameOf(collections, used));
@@ -64,6 +69,7 @@ function stepsOf(
       kind,
       target,
       run,
+      drops,
       ...(uses && { uses }),
     };
   });

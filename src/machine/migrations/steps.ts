@@ -9,6 +9,8 @@ import { isClosedBy, type PendingStep } from "../deploys/layout.ts";
  * has reached it, so `convert` must always give the same value for the same item. A result that does not fit the
  * collection's schema halts the migration, as an exception does.
  *
+ * `convert` must keep or read each field of an item, unless `drops` lists it, as in `{ drops: ["note", "lines.tax"] }`.
+ *
  * ```ts
  * import { collection, each, machine, migrate } from "@paxos/paxos/machine";
  *
@@ -31,8 +33,9 @@ import { isClosedBy, type PendingStep } from "../deploys/layout.ts";
 export function each<Old, K extends Key = Key>(
   collection: string,
   convert: (value: Old, key: K) => unknown,
+  options?: { readonly drops: readonly string[] },
 ): PagedStep {
-  return { kind: "each", target: collection, run: convert };
+  return { kind: "each", target: collection, run: convert, drops: options?.drops };
 }
 
 /**
@@ -58,9 +61,16 @@ export function walk<Old, K extends Key = Key>(
   return { kind: "walk", target: collection, run: visit, uses };
 }
 
-/** Converts the argument of each waiting or failed timer of a command. Calls are unavailable meanwhile. */
-export function eachTimer<Old>(command: string, convert: (argument: Old) => unknown): PagedStep {
-  return { kind: "eachTimer", target: command, run: convert };
+/**
+ * Converts the argument of each waiting or failed timer of a command. Calls are unavailable meanwhile. `drops` is as
+ * for {@link each}.
+ */
+export function eachTimer<Old>(
+  command: string,
+  convert: (argument: Old) => unknown,
+  options?: { readonly drops: readonly string[] },
+): PagedStep {
+  return { kind: "eachTimer", target: command, run: convert, drops: options?.drops };
 }
 
 // A `walk` with `uses` gets only what it has closed. Closing a collection on its first use would be too late, because a

@@ -51,6 +51,7 @@ export class MachineRuntime {
         lacksSpace,
         idempotencyTtlMs: () => this.#maintenance.idempotencyTtlMs,
         pageLimits: () => this.background.pageLimits(limitMs),
+        refusalInDeploy: (error) => this.routing.refusalOfField(error),
       }),
   };
 

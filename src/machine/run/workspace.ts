@@ -46,6 +46,7 @@ export class Workspace implements Keys {
   weight = 0;
   hasSpace = false;
   dataVersion = 1;
+  unlisted: Keys["unlisted"];
   /** The indexes of `rows`. They must be set before the machine's code runs, because `count` uses them too. */
   indexes: IndexSource | undefined;
   /** Lets the node end a page of a migration sooner. */
@@ -246,9 +247,9 @@ export class Workspace implements Keys {
       (this.endsPage?.(this.#written.size) ?? false);
   }
 
-  defer(reason: string): never {
+  defer(text: string, code: "unavailable" | "outdated_call" = "unavailable"): never {
     this.#refuseIfEnded();
-    throw this.#deferral = new RefusalError(REFUSALS.unavailable(reason));
+    throw this.#deferral = new RefusalError({ code, text });
   }
 
   /**

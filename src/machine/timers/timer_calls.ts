@@ -13,7 +13,8 @@ import { cancelAction, endRecording, releaseHold, rename, resultTimerOf, retryAc
 import { SharedClaims } from "../actions/shared_claims.ts";
 
 const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
-const NO_REASON = "its worker has died, its conversion has failed, or the store was full: see the workers' logs";
+const NO_REASON =
+  "its worker has died, its argument does not fit or convert, or the store was full: see the workers' logs";
 /** How many of the actions that a page could not rename are listed. */
 const MAX_SKIPPED = 10;
 const SELECTORS: readonly string[] = ["id", "name", "state", "after"];

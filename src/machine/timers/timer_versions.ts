@@ -3,7 +3,8 @@
 import { type Call, synchronous } from "../define/calls.ts";
 import { checkedJson } from "../define/plain_json.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "../migrations/call_conversions.ts";
-import type { DeployRecord, Item, Keys, PlannedStep } from "../program.ts";
+import type { DeployRecord, Item, Keys, PlannedStep, UnlistedCall } from "../program.ts";
+import { convertArgument } from "../migrations/lost_fields.ts";
 import { changeIn } from "../migrations/call_changes.ts";
 import { parseLayout, RECORDED_VERSIONS, versionIn } from "../deploys/layout.ts";
 import type { DeclaredModel, DeclaredStep } from "../migrations/data_model.ts";
@@ -42,9 +43,11 @@ export function changesOlderTimers(
 }
 
 /** Runs the function of an `eachTimer`. */
-export function convertedBy({ run }: DeclaredStep, argument: unknown): unknown {
-  const converted = synchronous("its function", run(argument), "migration");
-  if (converted !== undefined || argument === undefined) return checkedJson("the converted argument", converted);
+export function convertedBy({ run, drops }: DeclaredStep, argument: unknown): unknown {
+  const convert = (old: unknown): unknown =>
+    checkedJson("the converted argument", synchronous("its function", run(old), "migration"));
+  const converted = convertArgument(argument, convert, drops);
+  if (converted !== undefined || argument === undefined) return converted;
   throw new Error("the conversion has returned nothing: return the new argument");
 }
 
@@ -84,12 +87,23 @@ export class TimerCall {
     const from = this.#version;
     for (const step of this.#mayHaveMissedSteps ? steps : []) {
       if (step.version <= from || step.version > version || !this.isTargetOf(step)) continue;
-      const old = this.in(step.version - 1);
-      if (old === null) return null;
-      [this.#name, this.#argument, this.#version] = [step.target, convertedBy(step, old[1]), step.version];
+      if (!this.pass(step)) return null;
     }
     const path = this.#pathTo(version);
     return path && callAfter(path, this.#argument);
+  }
+
+  /** Applies an `eachTimer` of which it is a target. Returns `false` if it cannot be converted that far. */
+  pass(step: DeclaredStep, missed: readonly DeclaredStep[] = []): boolean {
+    const old = this.in(step.version - 1, missed);
+    if (old === null) return false;
+    [this.#name, this.#argument, this.#version] = [step.target, convertedBy(step, old[1]), step.version];
+    return true;
+  }
+
+  /** Read this after `in`. A timer has no answer, so without an argument it has nothing that could be misread. */
+  get unlisted(): UnlistedCall[] {
+    return this.#argument === undefined ? [] : this.calls.unlisted("commands", this.#name, this.#version);
   }
 
   isTargetOf({ kind, target, version }: PlannedStep): boolean {

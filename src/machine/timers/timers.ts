@@ -12,6 +12,7 @@ import { withoutUndefined } from "../run/call.ts";
 import { ACTION_PREFIX, addAction } from "../actions/rows.ts";
 import { actionId, cancelAction, endRecording, newAction } from "../actions/lifecycle.ts";
 import type { Catalog } from "../define/catalog.ts";
+import { checkScheduled } from "./timer_checks.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 
@@ -29,6 +30,8 @@ export function timersOf(
 ): Timers {
   const { instanceNumber, position, now } = place;
   let count = 0;
+  // A migration schedules calls of its own version, which the build's schemas need not describe.
+  const check = (name: string, call: string): unknown => versionOf ?? checkScheduled(catalog.calls, name, call);
   return {
     schedule(at: number, name: string, argument?: unknown) {
       // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
@@ -43,12 +46,14 @@ export function timersOf(
       const policy = catalog.calls.actions.get(name);
       if (policy !== undefined) {
         const call = timerCall(name, argument, [name], version);
+        check(name, call);
         let id: string;
         do id = actionId(place, count++, call); while (keys.get(ACTION_PREFIX + id) !== null);
         keys.atomically(() => addAction(keys, newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy)));
         return id;
       }
       const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
+      check(name, value);
       const time = paddedTime(Math.max(Math.ceil(at), now + 1));
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;

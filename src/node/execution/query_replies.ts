@@ -87,7 +87,7 @@ function failureOf(node: ServingNode, { call, failure }: QueryRun): RefusedResul
   const { routing } = node.execution.runtime!;
   const { error } = failure!;
   const { code, data, text } = refusalOf(error);
-  const explained = routing.refusalOfQuery(call.text) ?? { code, text };
+  const explained = routing.refusalOfQuery(call.text) ?? routing.refusalOfField(error) ?? { code, text };
   if (explained.code === "unavailable") {
     return { result: "refused", reason: explained.text, cause: "busy", code: explained.code };
   }

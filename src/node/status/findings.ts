@@ -101,8 +101,9 @@ const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> =
   ],
   no_room: ["the store has no room for their writes", "delete keys, or raise the quota"],
   unavailable: [
-    "they need an index or an item that a migration has yet to complete, or have exceeded the time limit once",
-    "wait for the migration, or for their second try",
+    "they need an index or an item that a migration has yet to complete, have exceeded the time limit once, " +
+    "or are older than a version that neither converts nor lists them",
+    'wait for the migration or their second try, or list the command in that version\'s calls, as "same" if it is',
   ],
   suspended: ["that command is suspended", "fix the command; the log says what it has done"],
 };

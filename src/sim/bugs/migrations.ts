@@ -124,7 +124,7 @@ export const MIGRATION_BUGS: readonly BugDefinition[] = [
     name: "unconverted-call",
     rule: "a bound call runs only in a version that reads it as its caller meant it",
     ruleRef: "C16",
-    ...withProgram(({ calls }) => calls!.convert = (_table, call, _version, run) => run(call)),
+    ...withProgram(({ calls }) => calls!.convert = (_table, call, _version, run) => run(call, [])),
   },
   {
     // A forgotten canary has the data's version, and so runs calls beside the build that a majority has.

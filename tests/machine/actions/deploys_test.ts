@@ -116,7 +116,7 @@ Deno.test("while a migration closes the machine, running actions go on, and thei
   assert(post.finish(mail, recording("sent")));
   post.wait(1000);
   assertEquals(post.states(), ["waiting"]);
-  post.cluster.deploy(second({ data: walk("log", () => {}) }));
+  post.cluster.deploy(second({ data: walk("log", () => {}), calls: { record: "same" } }));
   assertEquals(post.log(), ["first", "sent"]);
 });
 

@@ -20,7 +20,7 @@ import { machineOptions } from "../machines.ts";
 /** An absent argument counts as that of version 1. */
 type Marks = readonly number[] | undefined;
 
-const WAYS = ["empty list", "calls", "eachTimer", "both", "eachTimer and {}"] as const;
+const WAYS = ["same", "calls", "eachTimer", "both", "eachTimer and {}"] as const;
 const MAX_DELAY_MS = 14_000;
 
 /** The builds of a machine, one version after the other. */
@@ -39,10 +39,11 @@ class Releases {
     const old = this.#name;
     const argument = (marks: Marks = []) => [...marks, version];
     const steps: MigrationStep[] = [];
-    const calls: Record<string, CallConversion> = {};
+    const calls: Record<string, CallConversion | "same"> = {};
     this.#versions[version] = { data: steps, calls };
     seen.add(way);
-    if (way !== "empty list") this.#marks = argument(this.#marks);
+    if (way !== "same") this.#marks = argument(this.#marks);
+    if (way === "same") calls[old] = "same";
     if (way === "eachTimer and {}") calls[old] = {};
     if (way === "calls" || way === "both") {
       if (way === "calls" && random.chance(0.7)) this.#name = `ring${version}`;

@@ -16,6 +16,10 @@ interface Variant {
   readonly timeLimitMs?: number;
 }
 
+const SAME_CALLS = Object.fromEntries(
+  ["fill", "move", "append", "count", "size", "newest"].map((name) => [name, "same"] as const),
+);
+
 export function boardWith({ field = "column", keyOf = (column) => column, migration, timeLimitMs }: Variant) {
   const plain = collection<number, Card>().index("newest", (_, id) => [-id]);
   const indexed = plain.index("byColumn", (card) => [keyOf!(card[field]!)]);
@@ -26,7 +30,7 @@ export function boardWith({ field = "column", keyOf = (column) => column, migrat
   return machine({
     name: "board",
     timeLimitMs,
-    versions: migration ? { 2: { data: migration, calls: {} } } : {},
+    versions: migration ? { 2: { data: migration, calls: SAME_CALLS } } : {},
     collections: { cards: keyOf ? indexed : plain as never },
     commands: {
       fill({ cards }, count: number) {

@@ -33,6 +33,8 @@ export interface Outlook {
   readonly lacksSpace: boolean;
   readonly idempotencyTtlMs: () => number;
   readonly pageLimits: () => PageLimits;
+  /** Returns the refusal for an error that a deploy explains. */
+  readonly refusalInDeploy: (error: unknown) => Refusal | null;
 }
 
 /** What `hasSpace` leaves free. It covers a shared claim, and the revisions of each row, which outputs lack. */
@@ -113,7 +115,7 @@ export class Speculation {
       const current = text === call.text ? call : { ...call, text };
       output = withinLimit(runCommand(this.node.state.program, keys, current, place), call, place);
     } catch (error) {
-      output = failed(this.#refusalFor(error, call));
+      output = failed(this.outlook.refusalInDeploy(error) ?? this.#refusalFor(error, call));
     }
     if (call.kind === "command" && call.idempotencyKey !== undefined) {
       const kept = this.#answers.writesFor(callOf(call), output, place.now);
