@@ -20,13 +20,11 @@ export type NonJsonParts<T, Depth extends unknown[] = []> = unknown extends T ? 
 /**
  * Whether there are any `Parts`. It is `false` if they depend on a type parameter, so that generic code compiles.
  *
- * The compiler takes an unresolved condition for the union of its branches, but leaves out one that is `any`. That
- * would decide this type where it is declared, so `Later` must be a type parameter there, and a known type where it is
- * used.
+ * A record whose key is an unresolved condition has no properties. That would decide this type where it is declared, so
+ * `Later` must be a type parameter there, and a known type where it is used.
  */
-export type HasParts<Parts, Later> =
-  // deno-lint-ignore no-explicit-any
-  Later & { found: [Parts] extends [never] ? never : any } extends { found: never } ? false : true;
+export type HasParts<Parts, Later> = Later & { found: Record<[Parts] extends [never] ? never : "part", true> } extends
+  { found: { part?: never } } ? false : true;
 
 /** No value has this type, so the compiler's error shows the offending `Parts`. */
 export interface MustBePlainJson<Parts> {
