@@ -3,6 +3,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster } from "../machine/machine_cluster.ts";
 import { systemTest } from "../permissions.ts";
+import { fixSecureRandom } from "../support/secure_random.ts";
 
 const Dice = machine({
   name: "dice",
@@ -15,16 +16,8 @@ systemTest("random() of a real node has 53 bits from the host's secure source", 
   const dice = node.client.connect(Dice);
   const rolled = await dice.do("roll", 1000);
   assertEquals(new Set(rolled.filter((number) => number >= 0 && number < 1)).size, 1000);
-  const { getRandomValues } = crypto;
-  try {
-    const withOnes = (list: Uint32Array): Uint32Array => list.fill(2 ** 32 - 1);
-    crypto.getRandomValues = withOnes as typeof getRandomValues;
-    assertEquals((await dice.do("roll", 1000)).at(-1), 1 - 2 ** -53);
-  } finally {
-    crypto.getRandomValues = getRandomValues;
-    // Other tests in this process must not get the rest of those numbers.
-    await dice.do("roll", 1000);
-  }
+  using _fixed = fixSecureRandom(1 - 2 ** -53);
+  assertEquals((await dice.do("roll", 1000)).at(-1), 1 - 2 ** -53);
 });
 
 Deno.test("random() is repeatable without a cluster, and depends on the seed of a simulated one", () => {

@@ -1,4 +1,5 @@
 // Plays the example conversation, which protocol.md quotes, with a real node, and runs the programs on that page.
+import { fixSecureRandom } from "../support/secure_random.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { decodeState } from "../../src/node/node_state.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
@@ -165,6 +166,7 @@ systemTest(
     const { random } = Math;
     // The examples contain randomly generated IDs.
     Math.random = () => 0.7;
+    using _fixed = fixSecureRandom(0.7);
     try {
       const all = conversations();
       const text = JSON.stringify(all);

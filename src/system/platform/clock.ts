@@ -5,19 +5,20 @@ export type { Clocks };
 
 export const SYSTEM_CLOCKS: Clocks = { monotonicMs: () => performance.now(), wallMs: () => Date.now() };
 
-/** One call of `getRandomValues` costs as much as taking hundreds of numbers from this pool. */
-const pool = new Uint32Array(512);
-let unused = 0;
-
-/** Returns 53 secure random bits as a number in [0, 1). A command may make a secret of them. */
-function secureRandom(): number {
-  if (unused < 2) unused = crypto.getRandomValues(pool).length;
-  return (pool[--unused]! * 2 ** 21 + (pool[--unused]! >>> 11)) / 2 ** 53;
+/** Returns a source of numbers in [0, 1) with 53 secure bits, of which a command may make a secret. */
+function secureRandom(): () => number {
+  // One call of `getRandomValues` costs as much as taking hundreds of numbers from the pool.
+  const pool = new Uint32Array(512);
+  let unused = 0;
+  return () => {
+    if (unused < 2) unused = crypto.getRandomValues(pool).length;
+    return (pool[--unused]! * 2 ** 21 + (pool[--unused]! >>> 11)) / 2 ** 53;
+  };
 }
 
 /** Returns an environment backed by the host's clocks and its secure random source. */
 export function systemEnv(clocks: Clocks = SYSTEM_CLOCKS): Required<Env> {
-  return envOf(clocks, secureRandom);
+  return envOf(clocks, secureRandom());
 }
 
 /**
