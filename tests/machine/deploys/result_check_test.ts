@@ -25,7 +25,9 @@ function accounts(value: z.ZodType<User> = User, ...data: (MigrationStep | Migra
     },
     commands: { add: ({ users }, emails: string[]) => emails.forEach((email, id) => users.set(id, { email })) },
     queries: { owners: ({ users }, email: string) => users.byEmail.count({ prefix: [email] }) },
-    versions: Object.fromEntries(data.map((steps, at) => [at + 2, { data: steps, calls: {} }])),
+    versions: Object.fromEntries(
+      data.map((steps, at) => [at + 2, { data: steps, calls: { add: "same", owners: "same" } as const }]),
+    ),
   });
 }
 
