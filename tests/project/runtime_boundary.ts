@@ -11,7 +11,7 @@ const RUNTIME_FILES: readonly RegExp[] = [
   /^run\/commands\/(batch_output|command_runner|entry_\w+|reservation|speculation)\.ts$/,
   /^run\/queries\/(?!read_set\.ts)/,
   /^deploys\/(?!(bound_calls|build_id|build_record|data_version|deploy_record|layout)\.ts)/,
-  /^indexes\/(index_health|indexer|schema_checks)\.ts$/,
+  /^indexes\/(index_health|indexer)\.ts$/,
   /^timers\/timer_(audit|queue|report)\.ts$/,
 ];
 

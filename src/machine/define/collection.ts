@@ -1,7 +1,6 @@
 import type { Collection, Key, Range } from "./collection_types.ts";
 import type { Items, ParsedItem } from "./items.ts";
 import { encodeKey } from "./key_encoding.ts";
-import { toJson } from "./plain_json.ts";
 import { boundsOf, refuseMissingPrefix } from "./range.ts";
 import { entryOf } from "../indexes/index_entry.ts";
 import type { DeclaredCollection } from "./declaration.ts";
@@ -27,9 +26,8 @@ export class StoredCollection implements Collection<Key, unknown> {
   }
 
   set(key: Key, value: unknown): void {
-    const given = toJson(value);
     const id = encodeKey(key);
-    const text = this.#items.guard?.keepFields(this.#items, id, given) ?? given;
+    const text = this.#items.encode(id, value);
     this.#check?.(this.#items, id, text);
     this.#items.write(id, text);
   }

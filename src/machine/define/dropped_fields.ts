@@ -95,7 +95,8 @@ function isSame(value: unknown, output: unknown, repeated: unknown = output): bo
 }
 
 function partsOf(value: object): unknown[] {
-  if (value instanceof Date) return [value.getTime()];
+  // A date has no fields, only its time.
+  if (typeof value.valueOf?.() === "number") return [value.valueOf()];
   return Symbol.iterator in value ? [...value as Iterable<unknown>] : Object.entries(value).flat();
 }
 

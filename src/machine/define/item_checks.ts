@@ -8,7 +8,6 @@ import { LAYOUT_KEY } from "../machine_keys.ts";
 import type { BuildRecord, Keys } from "../program.ts";
 import type { DeclaredCollection } from "./declaration.ts";
 import { misfitsOf, unknownFieldKind } from "./item_schemas.ts";
-import type { Items } from "./items.ts";
 import { withKeptFields } from "./kept_fields.ts";
 import type { Misfit } from "./misfits.ts";
 
@@ -66,14 +65,13 @@ export class RollbackGuard {
   }
 
   /** Returns the text to store instead of `text`, which may lack fields that only the later build knows. */
-  keepFields(items: Items, id: string, text: string): string {
+  keepFields(keys: Keys, stored: string, text: string): string {
     const { name, schemas } = this.declared;
-    const stored = items.keys.peek(items.keyOf(id));
-    if (stored === null || schemas!.value === undefined) return text;
+    if (schemas!.value === undefined) return text;
     const isKept = (field: string): boolean => this.#isForeign(unknownFieldKind(field));
-    const kept = withKeptFields(schemas!.value, fromJson(items.current(id, stored)), fromJson(text), isKept);
+    const kept = withKeptFields(schemas!.value, fromJson(stored), fromJson(text), isKept);
     if (kept !== undefined) return JSON.stringify(kept);
-    return items.keys.defer(
+    return keys.defer(
       `a later release has added a field to a list in ${name}, which this write could lose: ` +
         "deploy that release again, or let the command copy the elements that it changes",
     );

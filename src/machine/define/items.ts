@@ -1,3 +1,4 @@
+import { toJson } from "./plain_json.ts";
 import type { RollbackGuard } from "./item_checks.ts";
 import type { ItemCache, Keys } from "../program.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
@@ -38,6 +39,13 @@ export class Items {
     const text = this.current(id, stored);
     this.guard?.checkRead(this.keys, id, text);
     return fromJson(text);
+  }
+
+  /** Returns the text that `set` stores for a value. */
+  encode(id: string, value: unknown): string {
+    const text = toJson(value);
+    const stored = this.guard && this.keys.peek(this.keyOf(id));
+    return stored ? this.guard!.keepFields(this.keys, this.current(id, stored), text) : text;
   }
 
   /** Begins a scan. Returns the node's cache of `ParsedItem`s, if this call may use it. */

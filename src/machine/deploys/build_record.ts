@@ -1,6 +1,7 @@
 // The layout row records which build runs calls, and how well that build fits the data. Another build must fit it as
 // well before it takes over, so an old misfit blocks no hotfix, and hides no new one (C19 in safety.md).
-import { type Misfits, OTHER_KINDS } from "../indexes/misfits.ts";
+import { OTHER_KINDS } from "../indexes/misfit_counts.ts";
+import type { Misfits } from "../indexes/misfits.ts";
 import type { BuildRecord, KnownMisfit } from "../program.ts";
 import type { OwnBuild } from "./build_id.ts";
 

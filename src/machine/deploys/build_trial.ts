@@ -1,16 +1,14 @@
 // Keeps a new build out of service until it is known to fit the stored data as well as the recorded one (C19 in
 // safety.md). A former build is exempt, so that the items of a newer release can neither make it unready nor block a
 // rollback to it.
-import { MAX_MISFITS, type Misfits, misfitsIn, misfitsOfTask, OTHER_KINDS } from "../indexes/misfits.ts";
+import { MAX_MISFITS, OTHER_KINDS } from "../indexes/misfit_counts.ts";
+import { type Misfits, misfitsIn, misfitsOfTask, type Objection } from "../indexes/misfits.ts";
 import type { BuildRecord, KnownMisfit, Verdict } from "../program.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { formerBuilds, isFormer, isNewMisfit, isRecorded, listMisfits } from "./build_record.ts";
 import { dueWork } from "./data_version.ts";
 import { hasEmptyCollection, lostCollectionAdvice, lostCollections } from "./lost_collections.ts";
 import type { MemberBuilds } from "./member_builds.ts";
-
-/** Why a build fits the data less well than the recorded one. */
-export type Objection = Pick<Misfits, "summary" | "next"> & { readonly example?: string };
 
 /** @internal */
 export class BuildTrial {

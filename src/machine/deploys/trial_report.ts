@@ -1,17 +1,13 @@
 // Reports how a node's build fits the stored items. The keys of items are in parentheses, which `withoutItems` removes.
 import { type Diagnostic, diagnostic, withoutItems } from "../../protocol/diagnostic.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
-import type { BuildTrial, Objection } from "./build_trial.ts";
+import { describeObjection } from "../indexes/misfits.ts";
+import type { BuildTrial } from "./build_trial.ts";
 
 /** A status should fit in a datagram. */
 const MAX_REPORTED = 3;
-const MAX_EXAMPLE_LENGTH = 400;
 /** How often one kind of problem is logged at most. Its text changes with the items. */
 const LOG_INTERVAL_MS = 60_000;
-
-export function describeObjection({ summary, example }: Objection): string {
-  return example === undefined ? summary : `${summary} (${example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed()})`;
-}
 
 export function trialTroubles({ name, state }: MachineNode, trial: BuildTrial): Diagnostic[] {
   const { objection } = trial;

@@ -12,7 +12,7 @@ import type { Table } from "../../store/rows/table.ts";
 import type { IndexFunction, Keys } from "../program.ts";
 import { type IndexEntries, type IndexEntry, IndexLayer, IndexOverlay } from "./layers.ts";
 import type { Misfit } from "../define/misfits.ts";
-import { MAX_MISFITS, MisfitCounts } from "./misfits.ts";
+import { MAX_MISFITS, MisfitCounts } from "./misfit_counts.ts";
 import { heapBytes } from "../../store/sizes.ts";
 
 /** What an entry or an error takes in the heap, besides its text. */

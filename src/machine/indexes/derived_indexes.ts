@@ -7,7 +7,7 @@ import type { DataVersion } from "../deploys/data_version.ts";
 import { blockerOf, isClosedBy, type PendingStep, stepsAhead } from "../deploys/layout.ts";
 import { type IndexFunction, type IndexOutage, type Program, TIMERS } from "../program.ts";
 import { ALL_KEYS, type IndexEntries, type IndexSource, itemKeyOf, keysOf } from "./layers.ts";
-import { MAX_MISFITS } from "./misfits.ts";
+import { MAX_MISFITS } from "./misfit_counts.ts";
 import { DerivedIndex } from "./derived_index.ts";
 
 /** A scan waits if more items are marked, as on a node that has just caught up. No command writes this many. */

@@ -9,7 +9,7 @@ import { misfitsOf } from "../define/item_schemas.ts";
 import { isNewMisfit } from "../deploys/build_record.ts";
 import { awaitsShape, type CheckProgress, isClosedBy, type Layout } from "../deploys/layout.ts";
 import { entriesWithKeyOf, entryOf, itemIn } from "../indexes/index_entry.ts";
-import { DUPLICATE, MAX_MISFITS } from "../indexes/misfits.ts";
+import { DUPLICATE, MAX_MISFITS } from "../indexes/misfit_counts.ts";
 import type { Keys } from "../program.ts";
 import { ConvertingItems } from "./converting_items.ts";
 
