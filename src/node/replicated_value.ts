@@ -72,8 +72,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
-    const { createMachine, founders, maxSessions, sourceHash = 0 } = options;
-    const state = new MachineState(new Members(founders), createMachine?.(), maxSessions, sourceHash);
+    const state = MachineState.forNode(new Members(options.founders), options);
     super(options, state, new PaxosInstance(options.name, state.members.quorumSize));
   }
 

@@ -30,7 +30,7 @@ export class BuildTrial {
 
   /** Whether the node must not even claim to be ready for calls. Data without a record is served meanwhile. */
   get holdsCalls(): boolean {
-    return this.#record !== undefined && this.isUndecided;
+    return (this.#record !== undefined || this.objection !== null) && this.isUndecided;
   }
 
   /** Whether the build is pending, and not known to fit the data. */
@@ -52,7 +52,7 @@ export class BuildTrial {
     return misfitsIn(this.node.state.indexes.tasks);
   }
 
-  /** With no record, there is nothing to compare with, so the first build makes its misfits the old ones. */
+  /** With no record, the first build makes its misfits the old ones, except for those that its own conversion leaves. */
   get objection(): Objection | null {
     const { options, state } = this.node;
     const record = this.#record;
@@ -61,8 +61,11 @@ export class BuildTrial {
     const isSuspect = record === undefined && options.hasHeardOtherProtocol?.() && !this.#reachesQuorum &&
       hasEmptyCollection(state);
     const lost = lostCollections(state).find((name) => isSuspect || record?.collections.includes(name));
-    if (lost === undefined) return (record && this.misfits.find((misfits) => isNewMisfit(record, misfits))) ?? null;
-    return { summary: `it does not declare ${lost}, which has items`, next: lostCollectionAdvice(lost) };
+    if (lost !== undefined) {
+      return { summary: `it does not declare ${lost}, which has items`, next: lostCollectionAdvice(lost) };
+    }
+    const isNewer = state.dataVersion.blocker?.kind === "newer";
+    return this.misfits.find((found) => record ? isNewMisfit(record, found) : isNewer && found.isConverted) ?? null;
   }
 
   get #reachesQuorum(): boolean {

@@ -14,6 +14,8 @@ export interface Misfits {
   /** How many items have it, or how many keys of an index are shared. It is at most `MAX_MISFITS`. */
   readonly count: number;
   readonly isUnknownField: boolean;
+  /** Set if the items were checked as a pending `each` will leave them. */
+  readonly isConverted?: true;
   readonly summary: string;
   /** It has the keys of items, so only an operator may see it. */
   readonly example: string;
@@ -47,6 +49,7 @@ function blameConversion({ convertedBy: version }: DerivedIndex, found: Misfits)
   const remedy = found.isUnknownField ? ", so that it converts the field, or removes it and names it in drops" : "";
   return {
     ...found,
+    isConverted: true,
     summary: `after the conversion to version ${version}, ${found.summary}`,
     next: `correct the data step of version ${version}, or of an earlier pending one${remedy}; ` +
       `only if \`paxos kv get KEY\` shows that an item itself is wrong, change it ${REPAIR}`,

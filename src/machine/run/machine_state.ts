@@ -21,6 +21,8 @@ import type { ReadSet } from "./queries/read_set.ts";
  */
 export type StepStatus = "running" | "interrupted" | undefined;
 
+type StateOptions = Readonly<{ createMachine?: () => Replicable; maxSessions?: number; sourceHash?: number }>;
+
 export const INTERRUPTED_STEP = "the node was interrupted in the middle of a step: start it again";
 
 /**
@@ -50,6 +52,10 @@ export class MachineState extends ChainState {
       const place = { instanceNumber: 0, position: 0, now: this.now };
       return this.data!.query(new Call("query", key), place, undefined, true);
     };
+  }
+
+  static forNode(members: Members, { createMachine, maxSessions, sourceHash = 0 }: StateOptions): MachineState {
+    return new MachineState(members, createMachine?.(), maxSessions, sourceHash);
   }
 
   get program(): Program | null {

@@ -189,6 +189,16 @@ Deno.test("data without a record keeps its misfits and unknown fields, which hid
   await assertSeen(cluster, `${STOPPED},misfit_items`, "note is invalid");
 });
 
+Deno.test("a version whose conversion leaves misfits does not take effect on data without a record", async () => {
+  const cluster = Shop.with(release("first"));
+  cluster.isLost = (_from, _to, message) => JSON.stringify(message).includes(".takeOver");
+  cluster.forgetBuild();
+  const data = each("orders", (order: Order, id) => id === 5 ? order : addTax(order));
+  cluster.Machine = release("next", { checks: WITH_TAX, versions: { 2: { data, calls: {} } } });
+  cluster.restart(NAMES);
+  await assertSeen(cluster, " ready, status fails: unfit_file", "#a5: tax is missing");
+});
+
 Deno.test("a misfit that was corrected no longer excuses one of its kind", async () => {
   const cluster = Shop.with(release("first"));
   cluster.putRows({ "_machine/orders/#a0": '{"email":"0@x","state":"lost"}' });
