@@ -103,7 +103,8 @@ systemTest("a restore counts the actions that will run, and can hold them until 
   });
 
   await t.step("held actions stay held after a repeated restore, and in a later backup", async () => {
-    assertStringIncludes(await restore(0, backup, HOLD), "wrote 0 keys");
+    // Only the layout differs, in which the nodes have recorded their build.
+    assertStringIncludes(await restore(0, backup, HOLD), "replaced _machine/.layout\nwrote 1 key");
     assertStringIncludes(await restore(1, backup, ...REPLACE), "it would release actions");
     assertStringIncludes(await restore(0, await cluster.backup(), ...REPLACE), "no worker will get them");
     assertEquals(await claim(), 0);

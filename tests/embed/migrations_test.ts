@@ -4,6 +4,7 @@ import { temporaryDirectory } from "../../src/system/storage/temporary_directory
 import { assert, assertEquals, assertRejects } from "../assert.ts";
 import { ByPrice, Euros } from "../machine/shops.ts";
 import { longTest } from "../permissions.ts";
+import { until } from "../support/until.ts";
 import { type Order, shopWith } from "./shop_with.ts";
 
 const Failing = shopWith({ 2: () => JSON.parse("") });
@@ -32,6 +33,10 @@ for (const master of [false, true]) {
     await using second = await start(machine);
     assertEquals(machine.ask("cents"), 150_000);
     assertEquals(machine.ask("dearest"), 1499);
+    await until(
+      "all items are converted",
+      async () => (await second.client.status("A"))!.machine!.migration === undefined,
+    );
     await second.client.connect(ByPrice).do("put", [1500, "ann", -1]);
     await second.stop();
     await assertRejects(() => start(Euros), Error, "deploy the newer file");
