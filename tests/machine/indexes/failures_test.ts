@@ -116,7 +116,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(readAt(cluster, "B", "count", "later"), 1);
   });
 
-  const lossySteps = [each("cards", () => ({})), walk("cards", ({ cards }, [id]) => cards!.set(id, {}))];
+  const lossySteps = [
+    each("cards", () => ({}), { drops: ["column"] }),
+    walk("cards", ({ cards }, [id]) => cards!.set(id, {})),
+  ];
   for (const migration of lossySteps) {
     Deno.test(`a switch changes nothing if ${migration.kind} loses an indexed field, ${mode}`, () => {
       const cluster = before(boardWith({ migration }));
