@@ -50,6 +50,7 @@ export class Rollout {
     this.builds = new MemberBuilds(node);
     this.failures = new MigrationFailures(node);
     this.trial = new BuildTrial(node, this.builds);
+    node.state.data.isUnfit = () => this.trial.objection !== null;
   }
 
   /**

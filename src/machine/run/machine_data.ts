@@ -15,6 +15,8 @@ import { Workspace } from "./workspace.ts";
 export class MachineData {
   readonly version: () => DataVersion;
   readonly indexes: DerivedIndexes;
+  /** Set by a node. Returns whether its build is known to misread the data. */
+  isUnfit: () => boolean = () => false;
 
   /** `firstVersion` returns the version of data that has no header yet. Only a node has a `build`. */
   constructor(
@@ -53,7 +55,8 @@ export class MachineData {
     const place = reads?.observe(given) ?? given;
     const builtIn = builtInOf(call);
     if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
-    if (!(isDirect && blocker?.kind === "other" && layout.steps.length === 0)) this.checkVersion();
+    const mayRead = isDirect && blocker?.kind === "other" && layout.steps.length === 0 && !this.isUnfit();
+    if (!mayRead) this.checkVersion();
     // The conversion for an older caller needs the answer as text.
     const taker = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.taker;
     const run = (text: string): string | undefined => this.program.query(keys, text, place, taker) ?? undefined;

@@ -36,7 +36,7 @@ interface Release {
   readonly unique?: boolean;
   readonly more?: object;
   readonly versions?: Parameters<typeof machine>[0]["versions"];
-  readonly buildId?: string;
+  readonly buildId?: string | undefined;
 }
 
 /** Each call answers with the label of the release that has run it. */

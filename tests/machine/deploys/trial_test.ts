@@ -1,7 +1,7 @@
 import { collection, each, eachTimer, machine, walk } from "../../../src/machine/machine.ts";
 import type { CallGuard } from "../../../src/machine/run/call_guard.ts";
 import { REFUSALS } from "../../../src/store/refusals.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
 import { ALL_WELL } from "./deploy_cluster.ts";
@@ -67,6 +67,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     );
     assert((await observe(cluster)).shown.includes('storedAs: \\"orders\\"; otherwise'));
     assertEquals(cluster.ask('["count"]'), ["first", 6]);
+    assertThrows(() => cluster.node("A").state.program!.readAtNode!('["count"]'), Error, "records another build");
     await cluster.roll(release("right", { name: "sales", storedAs: "orders" }));
     assertEquals([cluster.put(9), cluster.ask('["count"]')], ["right", ["right", 7]]);
     await cluster.roll(First);
