@@ -234,6 +234,7 @@ export type {
   CommandCall,
   Commit,
   DueTimer,
+  EarlierUpdate,
   Invocation,
   MaintenanceCall,
   Outcome,

@@ -5,7 +5,7 @@ import { BaseOutbox, type BaseTimer } from "../paxos/chain/outbox.ts";
 import type { MachineTimer } from "../machine/run/runtime_node.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
-type ServiceTimer = "deadline" | "expiry" | "status" | "live review";
+type ServiceTimer = "deadline" | "predecessor" | "expiry" | "status" | "live review";
 type StrategyTimer = "lease" | "election" | "extension" | "forward" | "announce" | "group commit" | "thrifty";
 type HostTimer = "space" | "flow control" | "leave";
 

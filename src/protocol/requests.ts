@@ -1,5 +1,5 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
-import type { BatchCommand, SessionTag } from "../store/operations.ts";
+import type { BatchCommand, EarlierUpdate, SessionTag } from "../store/operations.ts";
 import type { Command } from "../store/state_machine.ts";
 import type { Step } from "../store/steps.ts";
 import type { QueryPosition, StatusResult } from "./responses.ts";
@@ -105,6 +105,8 @@ export interface ClientUpdate extends Command {
 export interface ProposeRequest extends Request<"propose"> {
   /** The update. */
   readonly update: ClientUpdate;
+  /** An earlier update that this one must not overtake. The code `out_of_order` says that it would have. */
+  readonly after?: EarlierUpdate;
   /**
    * The name of the HTTP token to which a call's time is charged.
    *

@@ -21,6 +21,8 @@ import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../
  */
 export type ReplyCode =
   | RefusalCode
+  /** The outcome is unknown, but the update can no longer be applied. */
+  | "session_expired"
   /** The node has sent many large answers, and can send more in a moment. */
   | "over_budget"
   /** A plain read has found a binary value. */
@@ -60,6 +62,12 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly cause?: string;
   /** Refines `cause`. Later releases may add codes. */
   readonly code?: string;
+  /**
+   * Set with the code `unavailable` if other commands would be refused too.
+   *
+   * @internal
+   */
+  readonly stopsAll?: boolean;
   /** The data of a state machine's `Refusal`, as JSON. */
   readonly data?: string;
   /**

@@ -5,6 +5,8 @@ import { LeaseClock } from "./lease_clock.ts";
 import { DEFAULT_QUOTA_BYTES } from "./limits.ts";
 import type { Members } from "./members.ts";
 import type { Operation, OperationResult } from "./operations.ts";
+import { predecessorOf } from "./predecessors.ts";
+import { REFUSALS } from "./refusals.ts";
 import { PROTOCOL_VERSION } from "./protocol_version.ts";
 import { Contents } from "./rows/contents.ts";
 import { Sessions, type Tagged } from "./sessions.ts";
@@ -132,7 +134,10 @@ export class ChainState {
       let isCommitted = false;
       if (known !== null) results.push({ operation, ...known });
       else {
-        const effect = applyOperation(store, operation, this.revisionAt(instanceNumber, position), quota);
+        const allowed: Operation = sessions.allowsAfter(predecessorOf(operation), instanceNumber)
+          ? operation
+          : { kind: "rejection", session: session!, refusal: REFUSALS.outOfOrder() };
+        const effect = applyOperation(store, allowed, this.revisionAt(instanceNumber, position), quota);
         if (session !== undefined) sessions.record(session, instanceNumber, effect.outcome);
         if (kind === "quota") this.#quota = operation.bytes;
         results.push({ operation, instanceNumber, isNew: true, ...effect.outcome });

@@ -5,6 +5,14 @@ import type { Step } from "./steps.ts";
 /** Identifies an update, so that it is applied only once. The sequence number grows within a session. */
 export type SessionTag = readonly [openedAt: number, id: string, sequence: number];
 
+/** An earlier update of the same client, which must be complete before an update may take effect. */
+export interface EarlierUpdate {
+  /** Its session. */
+  readonly session: SessionTag;
+  /** The number of its commands, if it is a batch. */
+  readonly commands?: number;
+}
+
 /** A new value, or a deletion. */
 export type Write = readonly [key: string, value: string | null];
 
@@ -24,6 +32,8 @@ export interface Put {
   readonly kind: "put";
   /** The session of the update. */
   readonly session: SessionTag;
+  /** The update that it must not overtake. */
+  readonly after?: EarlierUpdate;
   /** The key. */
   readonly key: string;
   /** The new value; `null` deletes it. */
@@ -42,6 +52,8 @@ export interface Transaction {
   readonly kind: "transaction";
   /** The session of the update. */
   readonly session: SessionTag;
+  /** The update that it must not overtake. */
+  readonly after?: EarlierUpdate;
   /** The steps, in order. */
   readonly steps: readonly Step[];
   /** Whether it restores a backup, and so may write the keys that are otherwise reserved for commits. */
@@ -116,6 +128,8 @@ export interface CommandCall {
   readonly kind: "command";
   /** The session of the update. */
   readonly session: SessionTag;
+  /** The update that it must not overtake. */
+  readonly after?: EarlierUpdate;
   /** The name and argument, as in `["add",{"item":"chair"}]`. */
   readonly text: string;
   /** The HTTP token to which its time is charged. */
@@ -140,6 +154,8 @@ export interface BatchCall {
   readonly kind: "batch";
   /** The session of the update. */
   readonly session: SessionTag;
+  /** The update that it must not overtake. */
+  readonly after?: EarlierUpdate;
   /** Once a proposer has cut a batch short, it runs no further batch of the same series. */
   readonly series: string;
   /** The commands, in order. */

@@ -24,6 +24,8 @@ const CODES = {
   results_full: ["busy", "unavailable"],
   /** The call awaits a deploy, a migration or an index. */
   unavailable: ["busy", "unavailable"],
+  /** The update would overtake an earlier one of its client, which sends it again. */
+  out_of_order: ["busy", "unavailable"],
   /** The call has exceeded its time limit, or is suspended for that. */
   overlong: ["refused", "bug"],
   /** The call has crashed a node. */
@@ -177,6 +179,7 @@ export const REFUSALS = {
     text: `the idempotency keys${token ? ` of token ${token}` : ""} fill their share of the store with ${bytes} bytes`,
   }),
   duplicate: () => ({ code: "unavailable", text: "its session did not take it: open a new one, and try again" }),
+  outOfOrder: () => ({ code: "out_of_order", text: "an earlier write of this client has not finished: try again" }),
   deletesCommand: (names: readonly string[]) => ({
     code: "argument",
     text: `this machine deletes nothing: ${usageHint("command", names)}`,

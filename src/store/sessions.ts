@@ -1,7 +1,7 @@
 import { invariant } from "../paxos/chain/invariant.ts";
 import type { Store } from "./store.ts";
 import type { Draft } from "../common/draft.ts";
-import type { Outcome, SessionResult, SessionTag } from "./operations.ts";
+import type { EarlierUpdate, Outcome, SessionResult, SessionTag } from "./operations.ts";
 import { isLong, keptResult, LONG_RESULT } from "./long_results.ts";
 import {
   MAX_ACTIVE_SESSION_BYTES,
@@ -11,6 +11,7 @@ import {
   MAX_SESSIONS,
   RENEWAL_RESERVE,
 } from "./limits.ts";
+import { isComplete } from "./predecessors.ts";
 import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
@@ -124,6 +125,11 @@ export class Sessions {
     if (result === undefined) return { kind: "applied", ...cached };
     const whole = result === LONG_RESULT ? keptResult(this.store, id) : result;
     return whole === undefined ? unknown(instanceNumber) : { kind: "applied", result: whole, ...cached };
+  }
+
+  /** Returns whether an update with this predecessor may take effect. */
+  allowsAfter(predecessor: EarlierUpdate | undefined, instanceNumber: number): boolean {
+    return predecessor === undefined || isComplete(predecessor, this.resultOf(predecessor, instanceNumber));
   }
 
   /** A session from an early release has no code, and perhaps no text. */

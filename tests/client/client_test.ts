@@ -30,7 +30,7 @@ Deno.test("sequential updates share a session, and concurrent updates use separa
   assertEquals(network.tags("A").slice(2).sort(), ["s1 3", "s2 1"], "each session has one update under way");
 });
 
-Deno.test("a session is discarded after an unknown outcome or 10 s of idleness", async () => {
+Deno.test("a session is closed after an unknown outcome, and discarded after 10 s of idleness", async () => {
   let answer: ClientResult = UNKNOWN;
   using network = new VirtualNetwork({ A: withSessions(() => answer) });
   const client = await network.client();
@@ -41,7 +41,7 @@ Deno.test("a session is discarded after an unknown outcome or 10 s of idleness",
   await network.run(client.propose("x"));
   network.nowMs += 10_001;
   await network.run(client.propose("x"));
-  assertEquals(network.tags("A"), ["s1 1", "s2 1", "s2 2", "s3 1"]);
+  assertEquals(network.tags("A"), ["s1 1", "s1 2", "s2 1", "s2 2", "s3 1"]);
 });
 
 Deno.test("propose maps each response to chosen, not chosen or unknown", async () => {

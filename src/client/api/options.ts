@@ -79,6 +79,12 @@ export interface ClientOptions {
    * @internal
    */
   readonly taskTimeoutMs?: number;
+  /**
+   * Whether the client acts for many callers, whose writes need no order among themselves.
+   *
+   * @internal
+   */
+  readonly isShared?: boolean;
 }
 
 /** The options of a client that uses the nodes' HTTP addresses. */

@@ -53,6 +53,12 @@ export type ProposeOutcome =
     readonly data?: unknown;
     /** @internal */
     readonly code?: OutcomeCode;
+    /**
+     * Set with the code `unavailable` if other commands would be refused too.
+     *
+     * @internal
+     */
+    readonly stopsAll?: true;
     /** The index of the step that made a transaction fail. */
     readonly failedStep?: number;
     /** Why that step failed. */

@@ -1,44 +1,89 @@
 import { batchCommand } from "../../machine/run/call.ts";
 import type { BatchCommand, BatchResult } from "../../store/operations.ts";
-import { type CallOptions, COMPLETES } from "../api/options.ts";
-import { COMMAND_FIELDS, proposeUpdate, proposeValue } from "../calls/writes.ts";
+import { COMPLETES } from "../api/options.ts";
+import { COMMAND_FIELDS, NOT_ITS_TURN, proposeUpdate, retryValue } from "../calls/writes.ts";
 import { fromJson } from "../../common/json.ts";
 import { idempotencyKeyError, MAX_BATCH_BYTES } from "../../store/limits.ts";
 import { judgeProposed } from "../transport/answers.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
+import type { CallOrder, Turn } from "../routing/call_order.ts";
 import type { Router } from "../routing/router.ts";
-import { type Job, TurnQueue } from "./turn_queue.ts";
+import { type Job, type QueuedCall, TurnQueue } from "./turn_queue.ts";
 import { valueBytes } from "../../store/sizes.ts";
-import { within } from "../../system/platform/within.ts";
 
 /** With less time left, a command is not sent again, because a timeout would make its outcome unknown. */
 const MIN_LEFT_MS = 20;
 /** Allows for results that are longer than the earlier ones. */
 const RESULT_MARGIN = 1.5;
+/** The space in a datagram for the name of a predecessor. */
+const PREDECESSOR_BYTES = 70;
 const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
 
 type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
 
-/** Sends the commands of one turn as one update, which saves a session, a request and a transaction for each. */
-export class CommandBatches extends TurnQueue<ProposeOutcome> {
-  protected override readonly keepsOrder = true;
-  #command = newBatchCommand();
-  /** Resolves once all commands of the latest batch have their outcomes. */
-  #latest: Promise<void> = Promise.resolve();
+/** `turn` is set for the rest of a batch, which keeps the batch's place. */
+type Command = QueuedCall & { readonly lane: CommandLane; readonly turn?: Turn | undefined };
+type CommandJob = Job<Command, ProposeOutcome>;
 
+/**
+ * The commands of one connection. One that is `unavailable` while others can run steps aside into a second lane, so
+ * that it does not stall a shared connection. Later commands of the same name follow it there.
+ */
+export class CommandLane {
+  /** Why the commands wait, if the last one that a node has answered was `unavailable`. */
+  refusal: ProposeOutcome | undefined;
+  /** The names that have stepped aside, each with its last turn and its refusal. It is also the second lane. */
+  readonly waiting = new Map<string, { readonly turn: Turn; readonly refusal: ProposeOutcome }>();
+
+  /** Exchanges the turn of a command for one in the second lane. */
+  stepAside(order: CallOrder, name: string, old: Turn, refusal: ProposeOutcome): Turn {
+    const turn = order.take([this.waiting])!;
+    this.waiting.set(name, { turn, refusal });
+    turn.closed.push(() => this.waiting.get(name)?.turn === turn && this.waiting.delete(name));
+    old.end();
+    return turn;
+  }
+}
+
+/** Sends the commands of one turn as one update, which saves a session, a request and a transaction for each. */
+export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
   constructor(router: Router) {
-    super(router, MAX_BATCH_BYTES);
+    super(router, MAX_BATCH_BYTES - PREDECESSOR_BYTES);
   }
 
-  protected sendAlone(text: string, options: CallOptions): Promise<ProposeOutcome> {
-    return proposeValue(this.router, text, options);
+  async sendAlone({ name, text, options, lane, turn: given }: Command): Promise<ProposeOutcome> {
+    const { router, router: { order } } = this;
+    // A command that a stopping node refuses must not hold up those that are still queued.
+    const first = given ?? (router.refuses(options) ? null : order.take([lane]));
+    if (first !== null) first.detour = () => lane.waiting.get(name)?.refusal;
+    let turn = first;
+    let refusals = 0;
+    try {
+      return await retryValue(router, text, options, async (write, options) => {
+        const outcome = await proposeUpdate(router, write, options, turn);
+        if (outcome.outcome !== "not_chosen" || outcome.code !== "unavailable") {
+          if (outcome === NOT_ITS_TURN) return lane.refusal ?? outcome;
+          lane.refusal = undefined;
+          return outcome;
+        }
+        lane.refusal = outcome;
+        // One refusal does not show that others can run: the machine may have reopened just after it.
+        const canOthersRun = !outcome.stopsAll && ++refusals > 1;
+        if (turn !== null && turn === first && (canOthersRun || lane.waiting.size > 0)) {
+          turn = lane.stepAside(order, name, turn, outcome);
+        }
+        return outcome;
+      });
+    } finally {
+      turn?.end();
+    }
   }
 
   /** The first command of a name goes alone, because its result may be too long for a batch. */
-  protected weightOf(job: Job<ProposeOutcome>, resultBytes = Infinity): number {
-    const command = commandOf(job);
+  protected weightOf(call: Command, resultBytes = Infinity): number {
+    const command = commandOf(call);
     const isValid = command[1] === undefined || idempotencyKeyError(command[1]) === null;
-    if (!isValid || job.text.length > MAX_BATCH_BYTES) return Infinity;
+    if (!isValid || call.text.length > MAX_BATCH_BYTES || call.text.startsWith('[".')) return Infinity;
     return Math.max(valueBytes(command) + 1, RESULT_MARGIN * resultBytes);
   }
 
@@ -47,43 +92,40 @@ export class CommandBatches extends TurnQueue<ProposeOutcome> {
     return (text?.length ?? 0) > MAX_BATCH_BYTES ? MAX_BATCH_BYTES : valueBytes(JSON.stringify(text));
   }
 
-  protected sendBatch(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number): Promise<void> {
-    const sending = this.#send(jobs, timeoutMs, this.#latest);
-    this.#latest = sending.catch(() => {});
-    return sending;
+  protected async sendBatch(jobs: readonly CommandJob[], timeoutMs: number): Promise<void> {
+    const calls = jobs.map(({ call }) => call);
+    const turn = this.router.order.take([...new Set(calls.map(({ lane }) => lane))]);
+    if (turn !== null) turn.detour = () => calls.map(({ lane, name }) => lane.waiting.get(name)?.refusal).find(Boolean);
+    try {
+      const untilMs = performance.now() + timeoutMs;
+      const write = { value: batchCommand(crypto.randomUUID().slice(0, 8)), batch: calls.map(commandOf) };
+      const whole = await proposeUpdate(this.router, write, { timeoutMs, [COMPLETES]: true } as object, turn);
+      this.#settle(jobs, whole, turn, untilMs - performance.now());
+    } finally {
+      turn?.end();
+    }
   }
 
-  async #send(jobs: readonly Job<ProposeOutcome>[], timeoutMs: number, previous: Promise<void>): Promise<void> {
-    const untilMs = performance.now() + timeoutMs;
-    const options = { timeoutMs, [COMPLETES]: true };
-    const command = this.#command;
-    const whole = await proposeUpdate(this.router, { value: command, batch: jobs.map(commandOf) }, options);
+  /** Gives each command its outcome, or sends it again alone. */
+  #settle(jobs: readonly CommandJob[], whole: ProposeOutcome, turn: Turn | null, leftMs: number): void {
     if (whole.outcome === "unknown") return jobs.forEach(({ resolve }) => resolve({ ...whole }));
+    if (whole === NOT_ITS_TURN) return jobs.forEach(({ call, resolve }) => resolve(call.lane.refusal ?? whole));
     const results = whole.outcome === "chosen" ? fromJson<BatchResult[]>(whole.result!) : [];
     this.noteBatch(results.length === jobs.length);
-    jobs.slice(0, results.length).forEach((job, at) => {
+    jobs.slice(0, results.length).forEach(({ call, resolve }, at) => {
       const outcome = outcomeOf(results[at]!, whole as Chosen);
-      this.noteAnswer(job.name, this.unitsOf(outcome));
-      job.resolve(outcome);
+      this.noteAnswer(call.name, this.unitsOf(outcome));
+      resolve(outcome);
     });
-    if (results.length >= jobs.length) return;
-    if (command === this.#command) this.#command = newBatchCommand();
-    // The rest of the previous batch may be opening sessions, and this one would overtake it in a free session.
-    const waitMs = (untilMs - performance.now()) / 2;
-    await this.router.compoundWrite(options, () => within(waitMs, previous));
-    const leftMs = untilMs - performance.now();
-    const rest = jobs.slice(results.length);
-    if (leftMs >= MIN_LEFT_MS) return void await Promise.all(rest.map((job) => this.repeatAlone(job, leftMs)));
     const tooLate = { outcome: "not_chosen", reason: TOO_LATE, cause: "busy", node: whole.node } as const;
-    for (const { resolve } of rest) resolve({ ...whole.outcome === "not_chosen" ? whole : tooLate });
+    for (const { call, resolve } of jobs.slice(results.length)) {
+      if (leftMs >= MIN_LEFT_MS) this.repeatAlone({ call: { ...call, turn: turn?.insertBefore() }, resolve }, leftMs);
+      else resolve({ ...whole.outcome === "not_chosen" ? whole : tooLate });
+    }
   }
 }
 
-function newBatchCommand(): string {
-  return batchCommand(crypto.randomUUID().slice(0, 8));
-}
-
-function commandOf({ text, options }: Job<ProposeOutcome>): BatchCommand {
+function commandOf({ text, options }: Command): BatchCommand {
   const key = Reflect.get(options, COMMAND_FIELDS)?.idempotencyKey;
   return key === undefined ? [text] : [text, key];
 }

@@ -10,18 +10,20 @@ const MAX_NAMES = 1000;
 /** The share of a long answer's length that is still expected after a shorter one. */
 const PEAK_DECAY = 15 / 16;
 
-export interface Job<Outcome> {
+export interface QueuedCall {
   readonly name: string;
   readonly text: string;
   readonly options: CallOptions;
+}
+
+export interface Job<Call, Outcome> {
+  readonly call: Call;
   readonly resolve: (outcome: Outcome | Promise<Outcome>) => void;
 }
 
 /** Collects the calls of one turn of the event loop, and sends them in batches, in their order. */
-export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
-  /** Whether the calls of a turn should run in their order, even if a batch is cut short. */
-  protected readonly keepsOrder: boolean = false;
-  #jobs: Job<Outcome>[] = [];
+export abstract class TurnQueue<Call extends QueuedCall, Outcome extends { readonly outcome: string }> {
+  #jobs: Job<Call, Outcome>[] = [];
   /** Whether the last turn had several calls. Callers that were answered together will call together again. */
   #wasCrowded = false;
   #pausedUntilMs = -Infinity;
@@ -32,81 +34,74 @@ export abstract class TurnQueue<Outcome extends { readonly outcome: string }> {
   /** `maxWeight` limits the sum of `weightOf` in a batch. */
   constructor(protected readonly router: Router, private readonly maxWeight: number) {}
 
-  protected abstract weightOf(job: Job<Outcome>, answerUnits: number | undefined): number;
-  protected abstract sendAlone(text: string, options: CallOptions): Promise<Outcome>;
+  protected abstract weightOf(call: Call, answerUnits: number | undefined): number;
+  protected abstract sendAlone(call: Call): Promise<Outcome>;
   protected abstract unitsOf(outcome: Outcome): number;
   /** Must resolve each job, or pass it to `repeatAlone`. */
-  protected abstract sendBatch(jobs: readonly Job<Outcome>[], timeoutMs: number): Promise<void>;
+  protected abstract sendBatch(jobs: readonly Job<Call, Outcome>[], timeoutMs: number): Promise<void>;
 
-  protected canShare(a: Job<Outcome>, b: Job<Outcome>): boolean {
+  protected canShare(a: Call, b: Call): boolean {
     return a.options.timeoutMs === b.options.timeoutMs;
   }
 
   /** `isOnlyCall` says that no other call is in progress. Such a call does not wait for the end of the turn. */
-  add(name: string, text: string, options: CallOptions, isOnlyCall: boolean): Promise<Outcome> {
-    if (this.router.isStopping) return this.sendAlone(text, options);
+  add(call: Call, isOnlyCall: boolean): Promise<Outcome> {
+    if (this.router.isStopping) return this.sendAlone(call);
     if (this.#jobs.length === 0) {
       const goesAlone = (isOnlyCall && !this.#wasCrowded) || performance.now() < this.#pausedUntilMs;
-      if (goesAlone) return this.sendAlone(text, options);
+      if (goesAlone) return this.sendAlone(call);
       // A node that is told to stop now must wait for these calls.
       this.router.compoundWrite({}, () => new Promise<void>(nextTurn).then(() => this.#flush()));
     }
-    return new Promise((resolve) => this.#jobs.push({ name, text, options, resolve }));
+    return new Promise((resolve) => this.#jobs.push({ call, resolve }));
   }
 
   #flush(): void {
     const jobs = this.#jobs;
     this.#jobs = [];
     this.#wasCrowded = jobs.length > 1;
-    const weights = jobs.map((job) =>
-      isUsual(job.options) ? this.weightOf(job, this.#answerUnits.get(job.name)) : Infinity
+    const weights = jobs.map(({ call }) =>
+      isUsual(call.options) ? this.weightOf(call, this.#answerUnits.get(call.name)) : Infinity
     );
-    // A call that goes alone would overtake the rest of an earlier batch that is cut short.
-    const start = this.keepsOrder ? weights.findLastIndex((weight) => weight > this.maxWeight) + 1 : 0;
-    for (const job of jobs.slice(0, start)) this.#goAlone(job, job.options);
-    let followsBatch = false;
-    for (const batch of this.#split(jobs.slice(start), weights.slice(start))) {
-      if (batch.length === 1 && !followsBatch) this.#goAlone(batch[0]!, batch[0]!.options);
-      else {
-        this.#send(batch);
-        followsBatch = this.keepsOrder;
-      }
+    for (const batch of this.#split(jobs, weights)) {
+      if (batch.length === 1) this.#goAlone(batch[0]!, batch[0]!.call.options);
+      else this.#send(batch);
     }
   }
 
-  #split(jobs: readonly Job<Outcome>[], weights: readonly number[]): Job<Outcome>[][] {
-    const batches: Job<Outcome>[][] = [];
+  #split(jobs: readonly Job<Call, Outcome>[], weights: readonly number[]): Job<Call, Outcome>[][] {
+    const batches: Job<Call, Outcome>[][] = [];
     let weight = 0;
     jobs.forEach((job, at) => {
       const batch = batches.at(-1);
       weight += weights[at]!;
       const fits = batch !== undefined && weight <= this.maxWeight && batch.length < MAX_BATCH_CALLS;
-      if (fits && this.canShare(batch[0]!, job)) return batch.push(job);
+      if (fits && this.canShare(batch[0]!.call, job.call)) return batch.push(job);
       batches.push([job]);
       weight = weights[at]!;
     });
     return batches;
   }
 
-  #send(jobs: readonly Job<Outcome>[]): void {
-    this.sendBatch(jobs, jobs[0]!.options.timeoutMs ?? DEFAULT_TIMEOUT_MS).catch((error) => {
+  #send(jobs: readonly Job<Call, Outcome>[]): void {
+    this.sendBatch(jobs, jobs[0]!.call.options.timeoutMs ?? DEFAULT_TIMEOUT_MS).catch((error) => {
       for (const { resolve } of jobs) resolve(rejected(error));
     });
   }
 
   /** Sends a call that its batch has not answered, with the rest of its time. */
-  protected repeatAlone(job: Job<Outcome>, leftMs: number): Promise<void> {
-    const { options, options: { timeoutMs = DEFAULT_TIMEOUT_MS } } = job;
+  protected repeatAlone(job: Job<Call, Outcome>, leftMs: number): Promise<void> {
+    const { options, options: { timeoutMs = DEFAULT_TIMEOUT_MS } } = job.call;
     return this.#goAlone(job, withTimeLeft(options, timeoutMs, Math.max(leftMs, 1)));
   }
 
-  #goAlone({ name, text, resolve }: Job<Outcome>, options: CallOptions): Promise<void> {
-    const sending = this.sendAlone(text, { ...options, [COMPLETES]: true } as CallOptions);
+  #goAlone({ call, resolve }: Job<Call, Outcome>, options: CallOptions): Promise<void> {
+    const sending = this.sendAlone({ ...call, options: { ...options, [COMPLETES]: true } });
     // The call is not resolved with the promise, because a late answer to its batch may still come first.
     return sending.then((outcome) => {
       // During an outage, calls fail with or without a batch.
       if (outcome.outcome === "unknown") this.#pauseMs = FIRST_PAUSE_MS;
-      else this.noteAnswer(name, this.unitsOf(outcome));
+      else this.noteAnswer(call.name, this.unitsOf(outcome));
       resolve(outcome);
     }, (error) => resolve(rejected(error)));
   }

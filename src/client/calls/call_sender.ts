@@ -3,14 +3,14 @@ import type { ReadToken } from "../../protocol/requests.ts";
 import { queryTooLong } from "../../store/limits.ts";
 import { AT_LEAST, type CallOptions, type WatchOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
-import { CommandBatches } from "../batching/command_batches.ts";
+import { CommandBatches, type CommandLane } from "../batching/command_batches.ts";
 import { DirectReads } from "../batching/direct_reads.ts";
 import { type Found, QueryBatches } from "../batching/query_batches.ts";
 import type { Router } from "../routing/router.ts";
 import { SocketTransport } from "../transport/socket_transport.ts";
 import type { OutageMonitor } from "./outages.ts";
 import { readValue } from "./reads.ts";
-import { proposeValue } from "./writes.ts";
+import { proposeUpdate, retryValue } from "./writes.ts";
 
 const TOKEN = /^([\w-]*)\.(\d{1,15})$/;
 
@@ -29,14 +29,13 @@ export function isBuiltIn(name: string): boolean {
 export class CallSender {
   /** The number of commands and queries in progress. A connection counts its call before it sends it. */
   openCalls = 0;
-  /** `null` over HTTPS, where each command is checked and logged as a request of its own. */
-  readonly #commands: CommandBatches | null;
+  readonly #commands: CommandBatches;
   readonly #queries: QueryBatches;
   readonly #direct: DirectReads;
   #lastToken: Token | undefined;
 
   constructor(private readonly router: Router, private readonly outages: OutageMonitor) {
-    this.#commands = router.exchange.remote instanceof SocketTransport ? new CommandBatches(router) : null;
+    this.#commands = new CommandBatches(router);
     this.#queries = new QueryBatches(router);
     this.#direct = new DirectReads(router);
   }
@@ -45,9 +44,16 @@ export class CallSender {
     return this.router.tracker.id;
   }
 
-  command(name: string, text: string, options: CallOptions, mayBatch: boolean): Promise<ProposeOutcome> {
-    if (!mayBatch || this.#commands === null || isBuiltIn(name)) return proposeValue(this.router, text, options);
-    return this.#commands.add(name, text, options, this.openCalls === 1);
+  command(name: string, text: string, options: CallOptions, lane: CommandLane): Promise<ProposeOutcome> {
+    const { router } = this;
+    // A worker's claims and renewals must not wait behind the commands of its connection.
+    if (String(name).startsWith(".actions.")) {
+      return retryValue(router, text, options, (write, options) => proposeUpdate(router, write, options, null));
+    }
+    const call = { name, text, options, lane };
+    // Over HTTPS, each command is checked and logged as a request of its own.
+    if (!(router.exchange.remote instanceof SocketTransport)) return this.#commands.sendAlone(call);
+    return this.#commands.add(call, this.openCalls === 1);
   }
 
   /** Returns a text if the query is too long, or its token is refused. */
@@ -66,7 +72,7 @@ export class CallSender {
     const found = this.#direct.query(text, token, options, isOnlyCall);
     if (found instanceof Promise) return found.then(() => this.query(name, text, options, atLeast, isOnlyCall));
     if (found !== null) return found;
-    if (token === null) return this.#queries.add(name, text, options, isOnlyCall);
+    if (token === null) return this.#queries.add({ name, text, options }, isOnlyCall);
     return this.#queryWithToken(name, text, options, token, isOnlyCall);
   }
 
@@ -97,7 +103,7 @@ export class CallSender {
     const isForeign = (): boolean => (this.clusterId ?? clusterId) !== clusterId;
     // Without `AT_LEAST`, the read is linearizable. That also lets the client find a cluster that has replaced its own.
     const all = isForeign() ? options : { ...options, [AT_LEAST]: instance };
-    const found = await this.#queries.add(name, text, all, isOnlyCall);
+    const found = await this.#queries.add({ name, text, options: all }, isOnlyCall);
     if (found.outcome !== "value") return found.outcome === "refused" && isForeign() ? FOREIGN_TOKEN : found;
     return (this.clusterId ?? "") === clusterId && found.nodeInstanceNumber > instance ? found : FOREIGN_TOKEN;
   }

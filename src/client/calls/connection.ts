@@ -12,12 +12,9 @@ export interface MachineOptions extends CallOptions {
   readonly version?: number | undefined;
 }
 
-/** The options of `connect` that a single call cannot change. */
+/** The options of `connect`. */
 export interface ConnectionOptions extends MachineOptions {
-  /**
-   * Whether the commands of one turn of the event loop are sent together, which is faster. A later write may overtake
-   * them. The default is `true`.
-   */
+  /** @deprecated It has no effect. Commands keep their order, and each has its own revision. */
   readonly batchCommands?: boolean | undefined;
 }
 
@@ -40,8 +37,9 @@ export interface MachineType {
 /** The calls of a state machine, bound to its version. `PaxosClient.connect` has an example. */
 export interface Connection<Machine extends MachineType> {
   /**
-   * Runs a command, and returns its answer. A repeat with the same `idempotencyKey` gets the first answer, and does not
-   * run. Pass `undefined` before the options if the command has no argument.
+   * Runs a command after the earlier ones of this connection, and returns its answer. A repeat with the same
+   * `idempotencyKey` gets the first answer, and does not run. Pass `undefined` before the options if the command has no
+   * argument.
    *
    * @throws {CallError} If the command fails, or its outcome is unknown.
    */

@@ -7,6 +7,7 @@ import type { Handler } from "../actions/attempt.ts";
 import type { WorkOptions } from "../actions/types.ts";
 import { type CallOptions, refuseUnknown, type WatchOptions } from "../api/options.ts";
 import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
+import { CommandLane } from "../batching/command_batches.ts";
 import { kindOf } from "../transport/answers.ts";
 import { callErrorOf } from "./call_error.ts";
 import { type CallSender, isBuiltIn } from "./call_sender.ts";
@@ -34,7 +35,7 @@ export class MachineConnection {
   readonly #sender: Pick<CallSender, keyof CallSender>;
   readonly #definition: MachineOutline | undefined;
   readonly #version: number;
-  readonly #batchesCommands: boolean;
+  readonly #lane = new CommandLane();
   readonly #options: CallOptions;
   /** The cluster and the instance of the latest command that has succeeded. */
   #clusterId: string | undefined;
@@ -46,7 +47,7 @@ export class MachineConnection {
   constructor(
     sender: Pick<CallSender, keyof CallSender>,
     definition: MachineOutline | undefined,
-    { version = definition && (definition.version ?? 1), batchCommands, ...options }: ConnectionOptions,
+    { version = definition && (definition.version ?? 1), batchCommands: _, ...options }: ConnectionOptions,
   ) {
     if (version === undefined) throw new TypeError(NO_VERSION);
     const mistake = versionError(version);
@@ -54,8 +55,7 @@ export class MachineConnection {
     this.#sender = sender;
     this.#definition = definition;
     this.#version = version;
-    this.#batchesCommands = batchCommands ?? true;
-    refuseUnknown("connect", options, ["version", "batchCommands"]);
+    refuseUnknown("connect", options, ["version"]);
     this.#options = options;
   }
 
@@ -73,7 +73,7 @@ export class MachineConnection {
     let outcome;
     this.#sender.openCalls++;
     try {
-      outcome = await this.#sender.command(name, text, options, this.#batchesCommands);
+      outcome = await this.#sender.command(name, text, options, this.#lane);
     } finally {
       this.#sender.openCalls--;
     }

@@ -1,24 +1,19 @@
-// The requests that change the cluster: updates, removals of members, and moves of the instance number.
-import { BRIEF_STATUS, type ClientResponse, type ProposeRequest, type StatusResult } from "../../protocol/requests.ts";
+// Sends updates: each in a session, and in the order of its call.
+import { BRIEF_STATUS, type ProposeRequest } from "../../protocol/requests.ts";
 import { idempotencyKeyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES, stepsTooLarge, tooLarge } from "../../store/limits.ts";
+import type { SessionTag } from "../../store/operations.ts";
 import { isRenewal, type Step } from "../../store/steps.ts";
+import { within } from "../../system/platform/within.ts";
 import { type CallOptions, callTimeoutOf, DEFAULT_TIMEOUT_MS, type ProposeOptions, tokenIn } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
-import type { Router } from "../routing/router.ts";
+import type { Turn } from "../routing/call_order.ts";
+import { RESERVE_SHARE, type Router } from "../routing/router.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
-import {
-  judgeOpened,
-  judgeProposed,
-  judgeStatus,
-  noAnswer,
-  nodeTimeoutMs,
-  type Verdict,
-} from "../transport/answers.ts";
+import { judgeClosed, judgeOpened, judgeProposed, judgeStatus, noAnswer, nodeTimeoutMs } from "../transport/answers.ts";
 import type { BestResponse } from "../transport/failover.ts";
 import { largeBytesOf, writeTimeoutMs } from "../transport/timing.ts";
 
 const MAY_BE_CHOSEN = "the value may still be chosen";
-const MAY_BE_REMOVED = "the member may still be removed";
 
 /**
  * The option that lets a transaction write a machine's items. It is a symbol, because it is not part of the API.
@@ -36,20 +31,56 @@ export const OTHER_CLUSTER: ProposeOutcome = {
   node: null,
 };
 
+/** The outcome of a write whose time has run out behind an earlier one. */
+export const NOT_ITS_TURN: ProposeOutcome = {
+  outcome: "not_chosen",
+  reason: "an earlier write of this client has not finished in time: try again, or raise timeoutMs",
+  cause: "busy",
+  node: null,
+};
+const OUT_OF_ORDER: ProposeOutcome = { ...NOT_ITS_TURN, code: "out_of_order" };
+
 type Update = Omit<ProposeRequest["update"], "session">;
 /** An update that has no session yet. */
 type Write = { -readonly [Field in keyof Update]: Update[Field] };
+
+/** What the attempts of one update share. `nodes` is set if the call names a node. */
+interface Job {
+  readonly write: Write;
+  readonly options: CallOptions;
+  readonly turn: Turn | null;
+  readonly nodes: readonly string[] | undefined;
+  readonly epoch: number;
+  readonly largeBytes: number;
+  readonly timeoutMs: number;
+  readonly untilMs: number;
+}
 
 /** Returns the options of `propose` for a command that may have an idempotency key. */
 export function idempotencyOptions(idempotencyKey: string | undefined): object {
   return idempotencyKey === undefined ? {} : { [COMMAND_FIELDS]: { idempotencyKey } };
 }
 
-/** Proposes a value or a command, and repeats that while the state machine is unavailable. */
+/** Proposes a value or a command in the order of the writes to its key. */
 export async function proposeValue(
   router: Router,
   value: string | null,
+  options: ProposeOptions,
+): Promise<ProposeOutcome> {
+  const turn = router.order.take([options.key ?? ""]);
+  try {
+    return await retryValue(router, value, options, (write, options) => proposeUpdate(router, write, options, turn));
+  } finally {
+    turn?.end();
+  }
+}
+
+/** Proposes a value or a command with `propose`, and repeats that while the state machine is unavailable. */
+export async function retryValue(
+  router: Router,
+  value: string | null,
   options: ProposeOptions & { readonly [COMMAND_FIELDS]?: Partial<Write> },
+  propose: (write: Write, options: CallOptions) => Promise<ProposeOutcome>,
 ): Promise<ProposeOutcome> {
   const { timeoutMs = writeTimeoutMs(value), key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
@@ -60,18 +91,20 @@ export async function proposeValue(
   const { idempotencyKey } = Object.assign(write, options[COMMAND_FIELDS]);
   const reason = idempotencyKey === undefined ? null : idempotencyKeyError(idempotencyKey);
   if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", code: "argument", node: null };
-  const outcome = await proposeUpdate(router, write, options);
+  const outcome = await propose(write, options);
   if (outcome.outcome !== "not_chosen" || outcome.code !== "unavailable") return outcome;
-  const attempt = (options: CallOptions) => proposeUpdate(router, write, options);
+  const attempt = (options: CallOptions) => propose(write, options);
   return await router.retryUnavailable<ProposeOutcome>(outcome, options, timeoutMs, untilMs, attempt);
 }
 
-export function proposeSteps(router: Router, steps: readonly Step[], options: CallOptions): Promise<ProposeOutcome> {
-  return proposeUpdate(
-    router,
-    RESTORES in options ? { value: null, steps, restores: true } : { value: null, steps },
-    options,
-  );
+export function proposeSteps(
+  router: Router,
+  steps: readonly Step[],
+  options: CallOptions,
+  turn: Turn | null,
+): Promise<ProposeOutcome> {
+  const write = RESTORES in options ? { value: null, steps, restores: true } : { value: null, steps };
+  return proposeUpdate(router, write, options, turn);
 }
 
 export async function setQuota(router: Router, quota: number, options: CallOptions): Promise<ProposeOutcome> {
@@ -80,27 +113,51 @@ export async function setQuota(router: Router, quota: number, options: CallOptio
       `the quota is ${quota}: use a whole number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`,
     );
   }
-  return await proposeUpdate(router, { value: null, steps: [], quota }, options);
+  return await proposeUpdate(router, { value: null, steps: [], quota }, options, null);
 }
 
 /**
  * Proposes one update in a session, so that it is applied only once however often it is sent. If a session is idle, the
- * request leaves before this returns.
+ * request leaves before this returns. The caller ends the turn.
  */
-export async function proposeUpdate(router: Router, write: Write, options: CallOptions): Promise<ProposeOutcome> {
+export async function proposeUpdate(
+  router: Router,
+  write: Write,
+  options: CallOptions,
+  turn: Turn | null,
+): Promise<ProposeOutcome> {
   if (router.refuses(options)) return await notSent(router);
-  const { sessions, tracker, tracker: { epoch } } = router;
+  const { epoch } = router.tracker;
   const { steps } = write;
   const largeBytes = largeBytesOf(write);
   const { node, timeoutMs = writeTimeoutMs(write, largeBytes) } = options;
-  let acquiredAtMs = performance.now();
-  const untilMs = acquiredAtMs + timeoutMs;
-  const nodes = node === undefined ? router.nodes.candidates() : await router.candidates(node);
+  const untilMs = performance.now() + timeoutMs;
+  const nodes = node === undefined ? undefined : await router.candidates(node);
   const sizeError = largeBytes === 0 ? null : steps ? stepsTooLarge(steps, largeBytes) : tooLarge(largeBytes);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
+  const job = { write, options, turn, nodes, epoch, largeBytes, timeoutMs, untilMs };
+  const lastStartMs = untilMs - RESERVE_SHARE * timeoutMs;
+  do {
+    if (turn?.ahead === "idle" && !await turn.waitWhile("idle", lastStartMs)) break;
+    const outcome = (turn?.ahead === "first" && turn.detour?.()) || await attempt(router, job);
+    if (outcome.outcome !== "not_chosen" || outcome.code !== "out_of_order") {
+      if (turn !== null) turn.isStalled = outcome.outcome === "not_chosen" && outcome.code === "unavailable";
+      return outcome;
+    }
+  } while (performance.now() < lastStartMs);
+  return NOT_ITS_TURN;
+}
+
+/** Sends an update under a new tag. It takes a slot only after its predecessor, so a long lane lets others pass. */
+async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
+  const { write, write: { steps, batch }, options, turn, epoch, largeBytes, timeoutMs, untilMs } = job;
+  const { sessions, tracker } = router;
+  const { nodes = router.nodes.candidates() } = job;
+  let acquiredAtMs = performance.now();
   if (!sessions.tryAcquire()) {
     const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
-    if (!await sessions.waitForSlot(timeoutMs)) return { outcome: "not_chosen", reason, cause: "busy", node: null };
+    const hasSlot = await sessions.waitForSlot(untilMs - acquiredAtMs);
+    if (!hasSlot) return { outcome: "not_chosen", reason, cause: "busy", node: null };
     acquiredAtMs = performance.now();
   }
   const withoutDecision = (answer: BestResponse<ProposeOutcome> | null): ProposeOutcome => {
@@ -114,6 +171,10 @@ export async function proposeUpdate(router: Router, write: Write, options: CallO
   };
   let session = sessions.next(acquiredAtMs);
   let isReusable = false;
+  let mayBeApplied = false;
+  let isChosen = false;
+  const sentIn = tracker.epoch;
+  turn?.report("preparing");
   try {
     if (session === null) {
       const open = { operation: "open", ...(isRenewal(steps) && { renews: true }) } as const;
@@ -127,6 +188,19 @@ export async function proposeUpdate(router: Router, write: Write, options: CallO
     const mayBeRedirected = largeBytes > 0 && nodes[0] !== router.lastWriter &&
       nodes[0] !== router.exchange.local?.name;
     const order = mayBeRedirected ? await masterFirst(router, nodes, untilMs) : nodes;
+    while (turn !== null && (turn.ahead === "preparing" || sessions.abandoned.size > 0)) {
+      const waiting = sessions.abandoned.size > 0 ? closeAbandoned(router) : turn.waitWhile("preparing", untilMs);
+      const failure = await within(untilMs - performance.now(), Promise.resolve(waiting).then((why) => why ?? true));
+      if (typeof failure === "object") return failure;
+      if (!failure || router.exchange.closed) return router.isStopping ? await notSent(router) : withoutDecision(null);
+    }
+    const ahead = turn?.ahead ?? "first";
+    if (ahead === "idle" || turn?.detour?.() !== undefined) {
+      // The next update gets the number that this one has not used.
+      [session, isReusable] = [[session[0], session[1], session[2] - 1], true];
+      return OUT_OF_ORDER;
+    }
+    const after = typeof ahead === "object" ? ahead : undefined;
     if (epoch !== tracker.epoch && namesEarlierWrite(write)) return OTHER_CLUSTER;
     if (router.isStopping && router.exchange.closed) return await notSent(router);
     const request = {
@@ -134,17 +208,41 @@ export async function proposeUpdate(router: Router, write: Write, options: CallO
       update: { ...write, session },
       timeoutMs: nodeTimeoutMs(untilMs - performance.now()),
       ...tokenIn(options),
+      ...(after && { after }),
     } as const;
-    const answer = await router.ask(order, request, untilMs, judgeProposed, { largeBytes });
+    mayBeApplied = true;
+    const asking = router.ask(order, request, untilMs, judgeProposed, { largeBytes });
+    turn?.report(batch === undefined ? { session } : { session, commands: batch.length }, after);
+    const answer = await asking;
     const outcome = answer?.kind === "final" ? answer.value : withoutDecision(answer);
+    mayBeApplied = outcome.outcome === "unknown";
+    isChosen = outcome.outcome === "chosen";
     if (outcome.outcome === "chosen") router.lastWriter = outcome.node;
     // Discard the session after "unknown" (it may have expired) and after overload (it may be permanently refused).
     isReusable = outcome.outcome === "chosen" ||
-      (outcome.outcome === "not_chosen" && (outcome.cause !== "busy" || outcome.code === "unavailable"));
+      (outcome.outcome === "not_chosen" && (outcome.cause !== "busy" || outcome.code !== undefined));
     return outcome;
   } finally {
+    if (mayBeApplied && turn !== null && sentIn === tracker.epoch) sessions.abandoned.add(session!);
+    if (!isChosen) turn?.report("idle");
     sessions.release(isReusable ? session : null, acquiredAtMs);
   }
+}
+
+/** Sends an empty transaction in each abandoned session. Its higher number shuts the earlier update out. */
+function closeAbandoned(router: Router): Promise<ProposeOutcome | undefined> {
+  const { sessions } = router;
+  const close = async (tag: SessionTag): Promise<ProposeOutcome | undefined> => {
+    const update = { value: null, steps: [], session: [tag[0], tag[1], tag[2] + 1] } as const;
+    const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(DEFAULT_TIMEOUT_MS) } as const;
+    const untilMs = performance.now() + DEFAULT_TIMEOUT_MS;
+    const found = await router.ask(router.nodes.candidates(), request, untilMs, judgeClosed);
+    if (found?.value !== true) return found?.value;
+    sessions.abandoned.delete(tag);
+  };
+  return sessions.closing ??= Promise.all([...sessions.abandoned].map(close))
+    .then((failures) => failures.find(Boolean))
+    .finally(() => sessions.closing = undefined);
 }
 
 function namesEarlierWrite({ expectInstance, steps = [] }: Write): boolean {
@@ -159,7 +257,7 @@ async function masterFirst(router: Router, nodes: readonly string[], untilMs: nu
 }
 
 /** A refusal is final only if every contacted node has refused. `caveat` says what may still happen otherwise. */
-function outcomeOf(
+export function outcomeOf(
   found: BestResponse<ProposeOutcome> | null,
   nodes: readonly string[],
   timeoutMs: number,
@@ -171,59 +269,6 @@ function outcomeOf(
   return { outcome: "unknown", reason, node: null };
 }
 
-async function notSent(router: Router): Promise<ProposeOutcome> {
+export async function notSent(router: Router): Promise<ProposeOutcome> {
   return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
-}
-
-export async function removeMember(
-  router: Router,
-  member: string,
-  options: CallOptions & { readonly force?: boolean },
-): Promise<ProposeOutcome> {
-  if (router.isStopping) return await notSent(router);
-  const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const untilMs = performance.now() + timeoutMs;
-  const nodes = await router.candidates(node);
-  const judge = (response: ClientResponse): Verdict<StatusResult | null> => {
-    const status = router.learnMembers(response);
-    if (status === null) return { value: null, kind: "refusal" };
-    const hasQuorum = status.votes && 2 * (status.voters ?? status.members).length > status.members.length;
-    return { value: status, kind: hasQuorum ? "final" : "inconclusive" };
-  };
-  const asked = await router.ask(nodes, { operation: "status", reach: true }, untilMs, judge);
-  if (!asked?.value) return outcomeOf(null, nodes, timeoutMs, MAY_BE_REMOVED);
-  const found = asked.value.members.find(({ name }) => name === member);
-  if (found === undefined) {
-    const names = asked.value.members.map(({ name }) => name).join(", ");
-    return { outcome: "not_chosen", reason: `${member} is no member: the members are ${names}`, node: asked.node };
-  }
-  const sentAtMs = performance.now();
-  const nodeMs = nodeTimeoutMs(untilMs - sentAtMs);
-  const request = { operation: "remove", member, memory: found.memory, timeoutMs: nodeMs } as const;
-  const force = options.force && { force: true } as const;
-  // Only one node is asked, because a refusal is final only if no other node works on the request.
-  const answer = await router.ask([asked.node], { ...request, ...force }, untilMs, judgeProposed);
-  const outcome = outcomeOf(answer, [asked.node], timeoutMs, MAY_BE_REMOVED);
-  if (answer === null || outcome.outcome !== "not_chosen") return outcome;
-  // A node that has restarted may have proposed an earlier copy of the request, and forgotten it.
-  for (const name of new Set([asked.node, answer.node])) {
-    const after = await router.ask([name], { operation: "status", reach: false }, untilMs, judge);
-    if (after?.value && after.value.uptimeMs >= performance.now() - sentAtMs) continue;
-    const reason = `${outcome.reason}; node ${name} may have restarted meanwhile, so ${MAY_BE_REMOVED}`;
-    return { outcome: "unknown", reason, node: name };
-  }
-  return outcome;
-}
-
-export async function advanceInstance(
-  router: Router,
-  instanceNumber: number,
-  options: CallOptions,
-): Promise<ProposeOutcome> {
-  const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const nodes = await router.candidates(node);
-  const request = { operation: "advance", instanceNumber, timeoutMs: nodeTimeoutMs(timeoutMs) } as const;
-  const untilMs = performance.now() + timeoutMs;
-  const answer = await router.ask(nodes, request, untilMs, judgeProposed);
-  return outcomeOf(answer, nodes, router.waitedMs(timeoutMs, untilMs), "the instance number may still move");
 }

@@ -3,6 +3,7 @@ import type { KeyLeaseOptions, Step } from "../../store/steps.ts";
 import type { OutageMonitor } from "../calls/outages.ts";
 import { read } from "../calls/reads.ts";
 import { proposeSteps } from "../calls/writes.ts";
+import type { Turn } from "../routing/call_order.ts";
 import type { Router } from "../routing/router.ts";
 import { nodeTimeoutMs, refusedRead, type Verdict } from "../transport/answers.ts";
 import {
@@ -261,15 +262,22 @@ export function createKvClient(router: Router, outages: OutageMonitor, changes: 
     return await call(withTimeLeft({ ...options, [COMPLETES]: true }, timeoutMs, leftMs));
   }
 
-  function propose(steps: readonly Step[], options: CallOptions): Promise<Kv.KvWriteOutcome> {
-    const outcome = isBootstrapped() ? proposeSteps(router, steps, options) : proposeFirst(steps, options);
-    return outcome as Promise<Kv.KvWriteOutcome>;
+  async function propose(steps: readonly Step[], options: CallOptions): Promise<Kv.KvWriteOutcome> {
+    const turn = router.order.takeForSteps(steps);
+    try {
+      const outcome = isBootstrapped()
+        ? proposeSteps(router, steps, options, turn)
+        : proposeFirst(steps, options, turn);
+      return await outcome as Kv.KvWriteOutcome;
+    } finally {
+      turn?.end();
+    }
   }
 
-  async function proposeFirst(steps: readonly Step[], options: CallOptions): Promise<object> {
+  async function proposeFirst(steps: readonly Step[], options: CallOptions, turn: Turn | null): Promise<object> {
     const outcome = await router.compoundWrite(
       { ...options, timeoutMs: options.timeoutMs ?? writeTimeoutMs(steps) },
-      (timed) => onceBootstrapped(timed, (timed) => proposeSteps(router, steps, timed)),
+      (timed) => onceBootstrapped(timed, (timed) => proposeSteps(router, steps, timed, turn)),
     );
     return outcome.outcome === "refused"
       ? { ...outcome, outcome: "not_chosen", node: null }

@@ -31,6 +31,7 @@ import { type BestResponse, Failover, type FailoverListener, type FailoverOption
 import { LongTask } from "../transport/long_task.ts";
 import { isLongPoll } from "../transport/timing.ts";
 import { SocketTransport } from "../transport/socket_transport.ts";
+import { CallOrder } from "./call_order.ts";
 import { ClusterTracker, NodeList, SURVEY_MS } from "./cluster_tracker.ts";
 import { SessionPool } from "./sessions.ts";
 
@@ -44,7 +45,7 @@ const AWAY_MS = 2000;
 const FIRST_PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1000;
 /** The share of the timeout that is left for the last attempt. A timeout would make a definite refusal `unknown`. */
-const RESERVE_SHARE = 1 / 5;
+export const RESERVE_SHARE = 1 / 5;
 /** Further calls are refused at once, so that they cannot crowd out the HTTP service's other requests. */
 const MAX_PAUSED = 256;
 /** Without this delay, a caller that retries in a loop would keep the event loop from finishing the other calls. */
@@ -65,6 +66,7 @@ export class Router implements FailoverListener {
   readonly tracker: ClusterTracker;
   /** Discarded when the cluster is replaced. */
   readonly sessions: SessionPool = new SessionPool();
+  readonly order: CallOrder = new CallOrder();
   /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
   /** Set once the node that owns this client stops. New calls are then refused. */
@@ -80,6 +82,7 @@ export class Router implements FailoverListener {
       await ("nodes" in options && options.nodes ? Router.#atNodes(options) : Router.#atUrls(options as UrlOptions));
     const { taskTimeoutMs } = options;
     if (taskTimeoutMs !== undefined) router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
+    router.order.isEnabled = taskTimeoutMs === undefined && !("isShared" in options && options.isShared);
     return router;
   }
 

@@ -1,6 +1,7 @@
 // The sessions of a client. Each can have one outstanding update.
 import type { SessionTag } from "../../store/operations.ts";
 import { platform } from "../../system/platform/platform.ts";
+import type { ProposeOutcome } from "../api/outcomes.ts";
 
 /** Maximum number of in-flight updates per client. Each needs a session, and every save writes all sessions. */
 export const MAX_OUTSTANDING = 64;
@@ -12,6 +13,10 @@ export const MAX_OUTSTANDING = 64;
 const MAX_IDLE_MS = 10_000;
 
 export class SessionPool {
+  /** The ordered updates whose outcome is unknown. They could still take effect, until their sessions are closed. */
+  readonly abandoned: Set<SessionTag> = new Set();
+  /** Set while they are being closed. Resolves with the reason if that fails. */
+  closing: Promise<ProposeOutcome | undefined> | undefined;
   /** The most recently used session is last. */
   #idle: { readonly tag: SessionTag; readonly usedAtMs: number }[] = [];
   #outstanding = 0;
@@ -54,6 +59,7 @@ export class SessionPool {
   }
 
   clear(): void {
+    this.abandoned.clear();
     this.#idle = [];
   }
 

@@ -83,11 +83,13 @@ function permanentCause(response: ClientResponse): { cause: "refused"; unsupport
   return wireCauseOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
 }
 
-function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknown } | null {
+function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknown; stopsAll?: true } | null {
   if ("data" in response) return { data: tryParse(response.data!) };
   // The transport passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
   const code = codeOf(response);
+  if ("stopsAll" in response) return { code: "unavailable", stopsAll: true };
+  if (code === "out_of_order") return { code };
   if (code === "binary_value" || code === "other_cluster_name" || code === "unavailable") return { code };
   // `kindOf` needs a code only where the cause would suggest a deliberate refusal.
   return isRefusalCode(code) && code !== "machine" && wireCauseOf(response) === "refused" ? { code } : null;
@@ -166,6 +168,12 @@ export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["ses
   return response.result === "opened"
     ? { kind: response.stale ? "inconclusive" : "final", value: response.session }
     : { kind: "refusal", value: notChosen(response) };
+}
+
+/** Returns whether the earlier updates of the session can no longer be applied, or else why that is not certain. */
+export function judgeClosed(response: ClientResponse): Verdict<ProposeOutcome | true> {
+  const verdict = judgeProposed(response);
+  return verdict.kind === "final" || codeOf(response) === "session_expired" ? { kind: "final", value: true } : verdict;
 }
 
 /** Returns the updates or a refusal's reason. A gap is inconclusive, because another node may have a longer history. */

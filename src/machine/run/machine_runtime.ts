@@ -81,6 +81,11 @@ export class MachineRuntime {
     return rowNamedBy(callOf(call))?.forClient?.(this.node.state.store.rows, result) || result;
   }
 
+  /** Whether this node refuses all commands for now, and not only those that need an index or another build. */
+  get stopsAllCommands(): boolean {
+    return this.rollout.blocker !== null;
+  }
+
   /** Whether timers or maintenance are due, so that there must be an entry. `complete` adds them. */
   get hasDueCalls(): boolean {
     return this.background.isDue;

@@ -42,6 +42,7 @@ export class Execution {
       this.progress.review(null);
     },
     deadline: () => this.writes.expire(),
+    predecessor: () => this.node.offerSoon(),
     poll: () => this.reads.timePasses(),
     expiry: () => this.leaseExpiry.schedule(),
     outvoted: () => this.watchers.handOver(),

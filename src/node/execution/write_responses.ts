@@ -29,7 +29,11 @@ export function unknownOutcome(text: string): ProposedResult {
 }
 
 export function responseTo(node: ServingNode, update: Update, known: SessionResult): ProposedResult {
-  if (known.kind === "unknown") return unknownOutcome(EXPIRED);
+  if (known.kind === "unknown") {
+    // A table that is too full for a renewal may still take a later copy.
+    const isOver = node.state.sessions.resultOf(update, node.instanceNumber) !== null;
+    return { ...unknownOutcome(EXPIRED), ...(isOver && { code: "session_expired" }) };
+  }
   if (known.kind === "refused") return notChosen(node, update, known);
   const { instanceNumber, result = null, revision } = known;
   const { store } = node.state;
@@ -69,6 +73,7 @@ function notChosen(node: ServingNode, update: Update, refusal: SessionResult & R
     text: code === "sessions_full" ? SESSIONS_FULL : text,
     ...(update.kind === "command" &&
       { code: node.execution.runtime!.routing.codeForClient(code, "commands", update.text) }),
+    ...(code === "unavailable" && node.execution.runtime?.stopsAllCommands && { stopsAll: true }),
     ...(data && { data }),
     ...(code === "step" && update.kind === "transaction" && failedStepOf(text)),
   };

@@ -11,7 +11,7 @@ import type { OperationResult, SessionResult, Update } from "../../store/operati
 import { updateBytes } from "../../store/sizes.ts";
 import { randomId } from "../membership/storage_id.ts";
 import type { TimerName } from "../outbox.ts";
-import { type Requester, SHORT_QUEUE } from "../replication/pending_updates.ts";
+import { type Proposal, type Requester, SHORT_QUEUE } from "../replication/pending_updates.ts";
 import { recordExhausted } from "../status/recent_refusals.ts";
 import { Administration } from "./administration.ts";
 import { redirection, refuse, respond } from "./replies.ts";
@@ -24,6 +24,8 @@ const TIMED_OUT = "no quorum has answered in time; the value may still be chosen
 
 /** Minimum interval between scans of a long queue for expired updates. */
 const SWEEP_MS = 50;
+/** How long an update waits for its predecessor to arrive. Then it is proposed, and so refused. */
+const EARLY_MS = 100;
 
 /** Proposes updates and member removals, and reports their outcomes to clients. */
 export class Writes {
@@ -59,10 +61,11 @@ export class Writes {
   }
 
   /** Proposes an update, unless it has been applied already. */
-  propose(requester: Requester, { update: given, timeoutMs, token }: ProposeRequest): void {
+  propose(requester: Requester, { update: given, timeoutMs, token, after }: ProposeRequest): void {
     const { node, node: { state, replication: { proposals } } } = this;
     const update = updateOf(given, state.hasMachine, token);
     if ("result" in update) return respond(node, requester, update);
+    if (after !== undefined && update.kind !== "quota") Object.assign(update, { after });
     const bytes = updateBytes(update);
     const reason = bytes > MAX_ENTRY_BYTES ? sizeError(given) : null;
     if (reason !== null) return refuse(node, requester, "too_large", reason);
@@ -75,7 +78,13 @@ export class Writes {
     const mayWait = (update.kind === "put" || update.kind === "command") && bytes <= MAX_ENTRY_BYTES;
     if (!mayWait && refuseUntilReceived(node, requester)) return;
     const deadlineMs = node.env.now() + timeoutMs;
-    if (!proposals.add({ update, bytes, requester, deadlineMs })) {
+    const proposal: Draft<Proposal> = { update, bytes, requester, deadlineMs };
+    if (after !== undefined && !proposals.has(after) && state.sessions.resultOf(after, node.instanceNumber) === null) {
+      proposal.earlyUntilMs = node.env.now() + EARLY_MS;
+      // The extra millisecond allows for a timer that fires slightly early.
+      node.out.setTimer("predecessor", EARLY_MS + 1);
+    }
+    if (!proposals.add(proposal)) {
       recordExhausted(node, "queue");
       // The outcome is unknown, because another node may already have proposed the update.
       return respond(node, requester, unknownOutcome(this.#queueFullReason));

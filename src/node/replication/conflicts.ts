@@ -125,13 +125,14 @@ export class Forecast {
 
   /**
    * A release does not count if its conditions fail, or if it enlarges the row, which a full store refuses. Otherwise
-   * retry loops could keep the contenders from their answers.
+   * retry loops could keep the contenders from their answers. Nor does one with a predecessor, which may be
+   * one of the contenders.
    */
   #releasedBy(update: Update): (readonly [key: string, holder: string])[] {
     const steps = stepsOf(update);
     const step = steps.length === 1 ? steps[0]! : undefined;
     const detaches = step?.op === "delete" || (step?.op === "set" && step.lease === undefined && !step.keepLease);
-    if (!detaches || step.ifLease === undefined) return [];
+    if (!detaches || step.ifLease === undefined || "after" in update) return [];
     const row = this.store.rows.get(step.key);
     if (row === undefined || unmetCondition(step, row) !== null) return [];
     if (step.op === "set") {

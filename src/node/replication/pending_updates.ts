@@ -16,10 +16,12 @@
 // Invariants:
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
 // - `#bytes`, `#forwarded` and `#conditional` are totals over `#updates`. `#bytes` never exceeds `MAX_WAITING_BYTES`.
+// - An update is selected only behind its predecessor, if that is here too (C22 in safety.md).
 // - No write that may succeed follows a conditional update of the same key in one entry (C5 in safety.md).
+import { predecessorOf } from "../../store/predecessors.ts";
 import { ClosedKeys, type Forecast } from "./conflicts.ts";
 import { isConditional } from "../../store/conditions.ts";
-import type { SessionTag, Update } from "../../store/operations.ts";
+import type { EarlierUpdate, SessionTag, Update } from "../../store/operations.ts";
 import type { Entry, EntryDraft } from "../../store/entry.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../../store/limits.ts";
@@ -59,6 +61,8 @@ export interface Proposal {
   readonly requester: Requester;
   /** When to give up, on the clock of the node, in milliseconds. */
   readonly deadlineMs: number;
+  /** If it has arrived before its predecessor: until when it waits for that. */
+  readonly earlyUntilMs?: number;
 }
 
 /** The placeholder for the client of a forwarded update, which the forwarding node answers. */
@@ -105,6 +109,8 @@ export class PendingUpdates {
   #forwarded = 0;
   /** How many updates have a condition. Without any, none can conflict. */
   #conditional = 0;
+  /** Whether an update with a predecessor has come since the queue was last empty. */
+  #hasSuccessors = false;
   /** Updates above this size are proposed only if no other can be; `null` while the order of the queue decides. */
   #yieldAboveBytes: number | null = null;
   /**
@@ -125,6 +131,13 @@ export class PendingUpdates {
    * @internal
    */
   forecast: () => Forecast | null = () => null;
+
+  /**
+   * Returns whether a predecessor that is not here is still worth waiting for.
+   *
+   * @internal
+   */
+  awaits: (predecessor: EarlierUpdate, untilMs: number) => boolean = () => false;
 
   /** The number of pending updates that peers have forwarded. */
   get forwarded(): number {
@@ -175,6 +188,11 @@ export class PendingUpdates {
     return first;
   }
 
+  /** Returns whether the update with this tag is waiting. */
+  has({ session: [, id, sequence] }: EarlierUpdate): boolean {
+    return this.#updates.get(id)?.update.session[2] === sequence;
+  }
+
   /** Queues an update, or replaces it on a retry. Returns `false` if the queue is full. */
   add(proposal: Proposal): boolean {
     const { requester: { requestId }, update: { session: [, id, sequence] } } = proposal;
@@ -187,6 +205,7 @@ export class PendingUpdates {
     if (!isNew) return true;
     this.#updates.set(id, proposal);
     this.#bytes = bytes;
+    this.#hasSuccessors ||= "after" in proposal.update;
     this.#forwarded += Number(proposal.requester === PEER) - Number(waiting?.requester === PEER);
     this.#conditional += Number(isConditional(proposal.update)) -
       Number(waiting !== undefined && isConditional(waiting.update));
@@ -282,7 +301,30 @@ export class PendingUpdates {
     this.#updates.delete(update.session[1]);
     this.#bytes -= bytes;
     this.#removed++;
-    if (this.size === 0) this.#timeouts = 0;
+    if (this.size === 0) [this.#timeouts, this.#hasSuccessors] = [0, false];
+  }
+
+  /** Yields the queue with each update behind its predecessor, and without those that wait for one to arrive. */
+  *#behindPredecessors(): Generator<Proposal, void> {
+    const yielded = new Set<string>();
+    const successors = new Map<string, Proposal[]>();
+    for (const proposal of this.#updates.values()) {
+      const { update, earlyUntilMs } = proposal;
+      const after = predecessorOf(update);
+      if (after !== undefined && this.has(after)) {
+        const id = after.session[1];
+        if (!yielded.has(id)) {
+          successors.set(id, [...successors.get(id) ?? [], proposal]);
+          continue;
+        }
+      } else if (earlyUntilMs !== undefined && this.awaits(after!, earlyUntilMs)) continue;
+      const ready = [proposal];
+      for (const next of ready) {
+        yield next;
+        yielded.add(next.update.session[1]);
+        ready.push(...successors.get(next.update.session[1]) ?? []);
+      }
+    }
   }
 
   /**
@@ -297,16 +339,22 @@ export class PendingUpdates {
     const closed = mayConflict ? new ClosedKeys(forecast) : null;
     let entryBytes = 0;
     let weight = 0;
-    for (const { update, bytes } of this.#updates.values()) {
+    const selected = this.#hasSuccessors ? new Set<string>() : null;
+    for (const { update, bytes } of selected === null ? this.#updates.values() : this.#behindPredecessors()) {
       if (this.mayPropose?.(update, bytes) === false || this.holds?.(update)) continue;
       if (bytes > maxUpdateBytes || forecast?.awaitsRelease(update, this.#updates)) continue;
+      const after = selected === null ? undefined : predecessorOf(update);
+      if (after !== undefined && this.has(after) && !selected!.has(after.session[1])) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.kind === "transaction" ? update.steps.length || 1 : 1));
       // A full instance leaves further updates unapplied, so they would be sent twice.
       const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
       if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;
-      if (closed?.admit(update) ?? true) updates.push(update);
+      if (closed?.admit(update) ?? true) {
+        updates.push(update);
+        selected?.add(update.session[1]);
+      }
       if (closed?.areAllClosed) break;
     }
     return updates;

@@ -71,6 +71,9 @@ export class Replication {
 
   start(): void {
     this.proposals.forecast = () => new Forecast(this.node.state.store);
+    this.proposals.awaits = (predecessor, untilMs) =>
+      this.node.env.now() < untilMs &&
+      this.node.state.sessions.resultOf(predecessor, this.node.instanceNumber) === null;
     this.idleSessions.review();
     this.spaceGuard.measure();
     this.syncSchedule.start();

@@ -31,7 +31,7 @@ import {
   type Validator,
   whole,
 } from "./shapes.ts";
-import { batchCommands, idempotencyKey, name, session } from "./entry_shapes.ts";
+import { after, batchCommands, idempotencyKey, name, session } from "./entry_shapes.ts";
 import { member, predecessors, proposalId } from "./peer_shapes.ts";
 import { anyCode, capacity, diagnostic, machine, peer, rules, secrets, tcpLink, transfer } from "./status_shapes.ts";
 import { detailedLease, keyChange, leaseId, quota, revision, row, steps, usage } from "./store_shapes.ts";
@@ -70,7 +70,7 @@ export const clientRequest: Shape<ClientRequest> = unionOf<ClientRequest, "opera
   request,
   {
     open: [{}, { renews: flag }],
-    propose: [{ update: plainOrTransaction, timeoutMs }, { token: name }],
+    propose: [{ update: plainOrTransaction, timeoutMs }, { token: name, after }],
     get: [{ local: flag, timeoutMs }, {
       key: text(MAX_QUERY_UNITS),
       token: name,
@@ -136,6 +136,7 @@ export const clientResponse: Shape<ClientResponse> = unionOf<
       data: text(),
       revision,
       replaced: flag,
+      stopsAll: flag,
       deletedCount: whole(),
       failedStep: whole(),
       failure: anyCode,

@@ -1,7 +1,15 @@
 // Schemas of an entry and its parts.
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { Entry, Holder } from "../../store/entry.ts";
-import type { BatchCommand, Invocation, Operation, Policy, SessionTag, Update } from "../../store/operations.ts";
+import type {
+  BatchCommand,
+  EarlierUpdate,
+  Invocation,
+  Operation,
+  Policy,
+  SessionTag,
+  Update,
+} from "../../store/operations.ts";
 import type { Refusal, RefusalCode } from "../../store/refusals.ts";
 import { idempotencyKeyError, MAX_BATCH_CALLS, MAX_KEY_UNITS } from "../../store/limits.ts";
 import {
@@ -36,6 +44,7 @@ const batchCommand: Validator = (json) => (Object(json).length === 2 ? withKey :
 
 export const batchCommands: Shape<readonly BatchCommand[]> = listOf(batchCommand, MAX_BATCH_CALLS);
 export const session: Shape<SessionTag> = tuple([whole(), text(16), whole()]);
+export const after: Shape<EarlierUpdate> = recordOf<EarlierUpdate>("refuse", { session }, { commands: whole() });
 export const refusalCode: Shape<string> = text(32, 1);
 
 const key = text(MAX_KEY_UNITS);
@@ -54,13 +63,13 @@ function kinds<T extends { kind: string }>(cases: Kinds<T>): Shape<T> {
 
 /** The updates that become operations as they are. */
 const WRITES: Kinds<Update & Operation> = {
-  put: [{ session, key, value: orNull(text()) }, { expect: orNull(text()), expectInstance: whole(), policy }],
-  transaction: [{ session, steps }, { restores: flag, policy }],
+  put: [{ session, key, value: orNull(text()) }, { expect: orNull(text()), expectInstance: whole(), after, policy }],
+  transaction: [{ session, steps }, { restores: flag, after, policy }],
   quota: [{ session, bytes: quota }],
 };
 const CALLS: Kinds<Update & Invocation> = {
-  command: [{ session, text: text() }, { token: name, idempotencyKey }],
-  batch: [{ session, series: text(16, 1), commands: batchCommands }, { token: name }],
+  command: [{ session, text: text() }, { token: name, idempotencyKey, after }],
+  batch: [{ session, series: text(16, 1), commands: batchCommands }, { token: name, after }],
 };
 const call = kinds<Invocation>({ ...CALLS, timer: [{ key, text: text() }], maintenance: [{ text: text() }] });
 

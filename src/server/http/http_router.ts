@@ -257,5 +257,6 @@ function openOwnClient(
   // Listing the local node first makes the client prefer it.
   const nodes = { [name]: nodeAddress(configuration, name), ...Object.fromEntries(configuration.nodes) };
   const needsDns = Object.values(nodes).some(({ host }) => literal(host) === null);
-  return PaxosClient.open({ cluster, nodes, secretFile, localNode: needsDns ? { ...localNode, hostname } : localNode });
+  const local = needsDns ? { ...localNode, hostname } : localNode;
+  return PaxosClient.open({ cluster, nodes, secretFile, localNode: local, isShared: true });
 }

@@ -4,7 +4,7 @@ import { FollowingNode } from "../../mod.ts";
 import type { CommandSource } from "../../machine/run/commands/entry_run.ts";
 import { CommandRunner, type Selection } from "../../machine/run/commands/command_runner.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
-import type { ClientAddress } from "../../node/ports.ts";
+import type { ClientAddress, NodeOptions } from "../../node/ports.ts";
 import { Execution } from "../../node/execution/execution.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Output } from "../../store/operations.ts";
@@ -18,6 +18,7 @@ import {
   unbatched,
 } from "../checkers/batches.ts";
 import type { Checker } from "../checkers/checker.ts";
+import { ORDER_RULE } from "../checkers/order.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Subject } from "../storms/subject.ts";
 import type { NodeClass } from "../world/host.ts";
@@ -120,6 +121,16 @@ class KeepsLeftOutWrites extends CommandRunner {
   }
 }
 
+/** Lets an update follow a predecessor with any result, although the client may still send part of that again. */
+class FollowsAnyResultNode extends FollowingNode {
+  constructor(options: NodeOptions) {
+    super(options);
+    const { sessions } = this.state;
+    sessions.allowsAfter = (predecessor, instanceNumber) =>
+      predecessor === undefined || sessions.resultOf(predecessor, instanceNumber) !== null;
+  }
+}
+
 export const BATCH_BUGS: readonly BugDefinition[] = causing(["linearizability"], [
   {
     // A and B choose a note. C has not heard of it, and answers a batch at once.
@@ -135,6 +146,13 @@ export const BATCH_BUGS: readonly BugDefinition[] = causing(["linearizability"],
     ruleRef: "C20",
     ...withBuggyParts({ CommandRunner: KeepsLeftOutWrites }, NOTING),
     kinds: ["exactly-once"],
+  },
+  {
+    // The first batch is cut short, and the second runs before the client can send the rest again.
+    name: "batch-overtakes-cut-batch",
+    rule: ORDER_RULE,
+    ruleRef: "C22",
+    ...withChange({ nodeClass: FollowsAnyResultNode }, NOTING),
   },
   {
     // C is at the token's instance, so it has applied only those before it.

@@ -1,7 +1,7 @@
 import { Random } from "../../machine/define/random.ts";
 import { type ClientRequest, OPEN_ID } from "../../protocol/requests.ts";
 import { batchCommand } from "../../machine/run/call.ts";
-import type { BatchCommand } from "../../store/operations.ts";
+import type { BatchCommand, EarlierUpdate } from "../../store/operations.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { MAX_BATCH_BYTES } from "../../store/limits.ts";
 import { valueBytes } from "../../store/sizes.ts";
@@ -32,6 +32,7 @@ export class BatchWorkload {
   readonly #random: Random;
   readonly #queries: readonly string[];
   #requests = 0;
+  #lastBatch: EarlierUpdate | undefined;
   readonly #unanswered = new Set<string>();
 
   constructor(
@@ -58,7 +59,10 @@ export class BatchWorkload {
     // A few batches share a series, so that some follow one that was cut.
     const value = batchCommand(String(this.#requests >> 3));
     const update = { value, batch, session: [node.instanceNumber, `b${this.#requests}`, 1] as const };
-    const request: ClientRequest = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS };
+    // The last batch may be on its way, cut short, or lost.
+    const order = this.#lastBatch && this.#requests % 3 === 0 && { after: this.#lastBatch };
+    const request: ClientRequest = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS, ...order };
+    this.#lastBatch = { session: update.session, commands: batch.length };
     this.#unanswered.add(requestId);
     this.#send(atMs, request, name);
     for (const delayMs of RESEND_DELAYS_MS) {

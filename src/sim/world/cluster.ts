@@ -10,6 +10,7 @@ import { stepCheckers } from "../checkers/all.ts";
 import { ActionChecker } from "../checkers/actions.ts";
 import { actionsOfAllBuilds } from "../storms/action_samples.ts";
 import { BatchedReadChecker } from "../checkers/batches.ts";
+import { OrderChecker } from "../checkers/order.ts";
 import { sendsBatches } from "../storms/batch_workload.ts";
 import { IndexChecker } from "../checkers/indexes.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
@@ -96,6 +97,8 @@ export function worldOf(
     if (start !== undefined) state.restore(start.snapshot);
     const chain = new TrueChain(state, start?.instanceNumber);
     const checkers = [
+      // It is first, because an overtaking also leads to a wrong state, which says less.
+      ...(sendsBatches(subject) ? [new OrderChecker()] : []),
       ...stepCheckers(chain, createMachine !== undefined),
       ...(actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
       ...(sendsBatches(subject) ? [new BatchedReadChecker(chain, before(names))] : []),

@@ -33,7 +33,7 @@ siteTest("concurrent calls are batched, and their queries share one quorum poll"
   const bank = client.connect(Bank);
   const balances = await times(64, (at) => bank.do("add", ["a", 1], { idempotencyKey: `key ${at}` }));
   assertEquals(new Set(balances).size, 64);
-  assertEquals([sizes.length, Math.max(...sizes) > 20], [3, true]);
+  assertEquals([sizes.length, Math.max(...sizes) > 20], [4, true]);
   assertEquals(await times(64, (at) => bank.do("add", ["a", 1], { idempotencyKey: `key ${at}` })), balances);
   await times(4, () => bank.ask("all"));
   sizes.length = 0;

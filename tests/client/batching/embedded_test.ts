@@ -25,11 +25,6 @@ async function countsOf(node: EmbeddedNode): Promise<string[]> {
   return lines.filter((line) => /^paxos_(commands|queries)_total/.test(line) && !line.endsWith(" 0"));
 }
 
-function conflict(...calls: [string, unknown, { idempotencyKey?: string }][]): boolean {
-  const [a, b] = calls.map(([, argument, { idempotencyKey }]) => [[argument].flat()[0], idempotencyKey]);
-  return a!.some((part) => part !== undefined && b!.includes(part));
-}
-
 for (const seed of [1, 2, 3]) {
   systemTest(`batched commands have the same outcomes and effects as single ones, seed ${seed} (C20)`, async () => {
     const random = new Random(seed);
@@ -50,11 +45,9 @@ for (const seed of [1, 2, 3]) {
     const expected: unknown[] = [];
     for (const one of calls) expected.push(await call(alone, one, ALONE));
     const found: unknown[] = [];
-    // Concurrent commands have no fixed order, so each turn has each account and idempotency key only once.
-    for (let turn: typeof calls = [], at = 0; at <= calls.length; turn.push(calls[at++]!)) {
-      if (at < calls.length && !turn.some((other) => conflict(other, calls[at]!))) continue;
-      found.push(...await Promise.all(turn.map((one) => call(together, one))));
-      turn = [];
+    const bank = Object(together.client.connect(Bank));
+    for (let at = 0; at < calls.length; at += 15) {
+      found.push(...await Promise.all(calls.slice(at, at + 15).map((one) => essenceOf(bank.do(...one)))));
     }
     assertEquals(found, expected);
     const all = (node: EmbeddedNode) => node.client.connect(Bank).ask("all");
@@ -122,25 +115,6 @@ for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
     assert(sizes.some((size) => size > 5), `${sizes}`);
   });
 }
-
-systemTest(
-  "without batchCommands, each concurrent command has its own revision, and no later write overtakes it",
-  async () => {
-    await using node = await runNode({ machine: Bank, temporary: true });
-    const { client } = node;
-    const bank = client.connect(Bank, { batchCommands: false });
-    // Batches would start only after a few concurrent calls.
-    for (let round = 0; round < 4; round++) await times(3, () => bank.do("add", ["warm", 1]));
-    const from = Object(await client.kv.put("start", "")).revision;
-    await Promise.all([times(3, () => bank.do("add", ["a", 1])), client.kv.put("end", "")]);
-    const changed = [];
-    for await (const { written } of client.kv.watch("", { prefix: true, from })) {
-      changed.push(...written.map(({ key }) => key.split("/").at(-1)).filter((key) => key === "a" || key === "end"));
-      if (changed.includes("end")) break;
-    }
-    assertEquals(changed, ["a", "a", "a", "end"]);
-  },
-);
 
 for (const master of [false, true]) {
   systemTest(`an unguarded query has the same outcome and count as a guarded one (master: ${master})`, async () => {

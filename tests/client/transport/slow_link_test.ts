@@ -242,7 +242,7 @@ const Verbose = machine({
 
 scenario("long results cross the link about once, and are unknown if TCP is blocked", async (site, link) => {
   using client = await site.client();
-  const run = () => client.connect(Verbose, { batchCommands: false }).do("run");
+  const run = () => client.connect(Verbose).do("run");
   for (const [count, bytesPerMs] of [[1, BYTES_PER_MS], [16, 10 * BYTES_PER_MS]] as const) {
     Object.assign(link, { bytes: 0, bytesPerMs });
     const results = await Promise.all(Array.from({ length: count }, run));

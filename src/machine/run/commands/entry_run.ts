@@ -1,7 +1,9 @@
 import { setBounded } from "../../../common/bounded_map.ts";
+import { isComplete } from "../../../store/predecessors.ts";
 import {
   type BatchCall,
   type DueTimer,
+  type EarlierUpdate,
   type Invocation,
   isInvocation,
   type Operation,
@@ -128,7 +130,30 @@ export class EntryRun {
       // It must not run again. Its client gets the result that the session has, not this refusal.
       return this.#takeReady({ kind: "rejection", session: item.session, refusal: REFUSALS.duplicate() });
     }
+    if ((item.kind === "command" || item.kind === "batch") && item.after !== undefined) {
+      const place = this.#placeBehind(item.after);
+      if (place === "later") return "continue";
+      if (place === "never") {
+        return this.#takeReady({ kind: "rejection", session: item.session, refusal: REFUSALS.outOfOrder() });
+      }
+    }
     return item.kind === "batch" ? this.#takeBatch(item) : this.#takeCall(item);
+  }
+
+  /** Returns when a call with this predecessor may run. Replicas check that again, but could not undo a run. */
+  #placeBehind(predecessor: EarlierUpdate): "now" | "later" | "never" {
+    const { instanceNumber, state: { sessions } } = this.parts.node;
+    const isIt = (item: Item): boolean =>
+      "session" in item && item.session?.[1] === predecessor.session[1] && item.session[2] === predecessor.session[2];
+    if (sessions.allowsAfter(predecessor, instanceNumber)) return "now";
+    const done = this.#done.findLast((done) => isIt(done.kind === "ran" ? done.call : done));
+    // The scheduler may have put the predecessor further back, or a switch of the version has left it out.
+    if (done === undefined) return this.job.items.some(isIt) ? "later" : "never";
+    if (done.kind !== "ran") return done.kind === "rejection" ? "never" : "later";
+    const { failure, result = "" } = done.output;
+    return isComplete(predecessor, failure ? { kind: "refused", ...failure } : { kind: "applied", result })
+      ? "now"
+      : "never";
   }
 
   #takeReady(operation: Operation): Next {

@@ -76,12 +76,15 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   // The audit log needs the outcome of each command.
   if (command.batch !== undefined) access.forbid("send a batch of commands", "send each alone", { op: "batch" });
   const session = await sessionOf(name, tag);
+  const { after } = request;
+  const order = after && { after: { ...after, session: await sessionOf(name, after.session) } };
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
     const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
     // The token is the scope of an idempotency key, so it is named even if this node has no state machine.
     const token = () => command.idempotencyKey === undefined ? access.chargedToken : name ?? undefined;
-    const response = await send(store, { ...withToken(isCommand(update) ? token() : undefined, request), update });
+    const charged = withToken(isCommand(update) ? token() : undefined, request);
+    const response = await send(store, { ...charged, update, ...order });
     const logged = { response, update: `${session[1]}/${session[2]}` };
     if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
     const outcome = response?.result === "refused"
