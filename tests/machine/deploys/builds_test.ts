@@ -73,12 +73,9 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   for (const release of ["release", undefined]) {
     Deno.test(`while a build ${release ? "with" : "without"} an ID migrates, another runs no pages or calls, ${mode}`, async () => {
       const cluster = filled();
-      let conversions = 0;
       cluster.deploy(build(release, halting));
-      cluster.deploy(
-        wallet2With({ data: each("payments", (euros: number) => (conversions++, wrong(euros))) }, "canary"),
-        "A",
-      );
+      const halted = cluster.stored("payments");
+      cluster.deploy(build("canary", wrong), "A");
       await assertSeen(cluster, "ABC ready, status fails: migration_halted,other_file");
       assertEquals(cluster.do('["visit"]@2', "A"), 1);
       assertEquals(cluster.ask('["visitors"]@2', "A"), 1);
@@ -87,7 +84,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       cluster.crash("C");
       cluster.run(12_000);
       assertEquals(cluster.do('["visit"]@2', "A"), 2);
-      assertEquals(conversions, 0);
+      assertEquals(cluster.stored("payments"), halted);
     });
   }
 

@@ -1,4 +1,4 @@
-// Version 2 takes effect with a list that forgets `pay`, and a later build of that version corrects the list.
+// Version 2 takes effect with a list that wrongly calls `pay` the same, and a later build of that version corrects the list.
 import { eachTimer, machine, migrate, setTime } from "../../../src/machine/machine.ts";
 import { revisionAt } from "../../../src/store/steps.ts";
 import { assertEquals } from "../../assert.ts";
@@ -13,7 +13,7 @@ type Version = typeof CORRECT;
 const REPORTED = `${ALL_WELL}unversioned_timers`;
 const DELAY_MS = 25_000;
 const CORRECT = WALLET_2.versions![2]!;
-const FORGETFUL = { ...CORRECT, calls: {} };
+const FORGETFUL = { ...CORRECT, calls: { pay: "same", balance: "same" } } as const;
 const Forgetful2 = wallet2With(FORGETFUL);
 
 /** Returns a version 3 that changes nothing. */

@@ -8,7 +8,7 @@ import { LoopingCluster, MachineCluster, MODES, NAMES, spend } from "../machine_
 import { assertSeen, observe } from "../operator_view.ts";
 import { Cents, Euros } from "../shops.ts";
 import { watch } from "../watch.ts";
-import { Board, boardWith, callAt, readAt, taking, troublesOf } from "./boards.ts";
+import { Board, boardWith, callAt, type Card, readAt, taking, troublesOf } from "./boards.ts";
 
 const BAD_KEY = "_machine/cards/#a2";
 const ALL_WELL = "ABC ready, nothing fails: ";
@@ -118,7 +118,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 
   const lossySteps = [
     each("cards", () => ({}), { drops: ["column"] }),
-    walk("cards", ({ cards }, [id]) => cards!.set(id, {})),
+    walk("cards", ({ cards }, [id, { column: _, ...rest }]: [number, Card]) => cards!.set(id, rest)),
   ];
   for (const migration of lossySteps) {
     Deno.test(`a switch changes nothing if ${migration.kind} loses an indexed field, ${mode}`, () => {
