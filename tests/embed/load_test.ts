@@ -79,7 +79,7 @@ systemTest("a loaded machine has the backup's time and instance, and runs nothin
 });
 
 systemTest("load applies the backup's quota only with enforceLimits", () => {
-  const grow = each("orders", () => ({ email: "ann", cents: 1, note: "x".repeat(30_000) }));
+  const grow = each("orders", () => ({ email: "ann", cents: 1, note: "x".repeat(30_000) }), { drops: ["euros"] });
   const Grown = shopWith({ 2: grow });
   const file = backupOf(1, ORDERS, { quota: 20_000 });
   assertEquals(loadText(new Grown(), file).ask("cents"), 2);

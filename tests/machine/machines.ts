@@ -19,3 +19,8 @@ export function machineOptions<
 ): Omit<MachineDefinition<S, Calls, Asks, Actions>, "recurring"> {
   return options;
 }
+
+/** Returns the `calls` of a version that has not changed these. */
+export function sameCalls(...names: string[]): Record<string, "same"> {
+  return Object.fromEntries(names.map((name) => [name, "same"]));
+}

@@ -53,8 +53,10 @@ export function definitionOf(machine: Replicable): TestedDefinition {
 
 /** Returns the options of `machine()` that give this definition, so that a variant of it can be defined. */
 export function optionsOf(definition: object): MachineDefinition<Schema, object, object> {
-  const { version: _, migrations, calls, ...options } = Object(definition);
-  const versions = Object.entries(migrations).map(([version, data]) => [version, { data, calls: calls[version] }]);
+  const { version: _, migrations, calls, sameCalls, ...options } = Object(definition);
+  const versions = Object.entries(migrations).map((
+    [version, data],
+  ) => [version, { data, calls: { ...calls[version], ...sameCalls[version] } }]);
   return { ...options, versions: Object.fromEntries(versions) };
 }
 

@@ -3,6 +3,7 @@ import { collection, machine, type MigrationStep } from "../../../src/machine/ma
 import type { ClientResponse } from "../../../src/protocol/requests.ts";
 import { assert } from "../../assert.ts";
 import { type MachineCluster, spend } from "../machine_cluster.ts";
+import { sameCalls } from "../machines.ts";
 
 export type Card = Record<string, string>;
 
@@ -16,10 +17,6 @@ interface Variant {
   readonly timeLimitMs?: number;
 }
 
-const SAME_CALLS = Object.fromEntries(
-  ["fill", "move", "append", "count", "size", "newest"].map((name) => [name, "same"] as const),
-);
-
 export function boardWith({ field = "column", keyOf = (column) => column, migration, timeLimitMs }: Variant) {
   const plain = collection<number, Card>().index("newest", (_, id) => [-id]);
   const indexed = plain.index("byColumn", (card) => [keyOf!(card[field]!)]);
@@ -30,7 +27,9 @@ export function boardWith({ field = "column", keyOf = (column) => column, migrat
   return machine({
     name: "board",
     timeLimitMs,
-    versions: migration ? { 2: { data: migration, calls: SAME_CALLS } } : {},
+    versions: migration
+      ? { 2: { data: migration, calls: sameCalls("fill", "move", "append", "count", "size", "newest") } }
+      : {},
     collections: { cards: keyOf ? indexed : plain as never },
     commands: {
       fill({ cards }, count: number) {

@@ -5,6 +5,7 @@ import { MasterNode } from "../../../src/mod.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
 import { CALL_UNITS, LedgerChecker } from "./ledger_checker.ts";
 import { IDEMPOTENCY_TTL_MS } from "./repeated_keys.ts";
+import { sameCalls } from "../../machine/machines.ts";
 
 type Payment = Readonly<{ names: string[]; amount: number }>;
 type Pairs = [string, number][];
@@ -22,7 +23,7 @@ const scaled = (factor: number) => ({
 const CALLS = [
   { pay: scaled(2), balances: { answer: scaled(2).answer } },
   { pay: { as: "credit", ...scaled(3) }, balances: { answer: scaled(3).answer } },
-  {},
+  sameCalls("credit", "balances", "visit", "visits"),
   { credit: scaled(5), balances: { answer: scaled(5).answer } },
 ];
 

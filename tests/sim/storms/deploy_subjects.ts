@@ -11,6 +11,7 @@ import type { Violation } from "../../../src/sim/world/events.ts";
 import type { MachineState } from "../../../src/machine/run/machine_state.ts";
 import { IDEMPOTENCY_TTL_MS, RepeatedKeys } from "./repeated_keys.ts";
 import { queryState } from "../../support/queries.ts";
+import { sameCalls } from "../../machine/machines.ts";
 
 type Balances = ReadonlyMap<string, number>;
 type Options = Partial<Record<"isFixed" | "canClose" | "reindexed", boolean>>;
@@ -38,10 +39,11 @@ function bank(version: number, options: Options = {}): Build & Subject {
   const plain = collection<string, number>();
   const sorted = plain.index("byAmount", (amount) => reindexed ? [true, amount / 4 - 1] : [amount]);
   const both = sorted.index("odd", (amount) => amount / unit % 2 === 1 ? [1] : undefined);
+  const calls = sameCalls("pay", "all", "richest", "odd", ...canClose ? ["close"] : []);
   const { definition } = machine({
     name: "bank",
     idempotencyTtlMs: IDEMPOTENCY_TTL_MS,
-    versions: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((data, at) => [at + 2, { data, calls: {} }])),
+    versions: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((data, at) => [at + 2, { data, calls }])),
     collections: { accounts: (hasOdd ? both : version === 1 ? plain : sorted) as typeof both },
     commands: {
       pay({ accounts }, names: string[]) {

@@ -3,7 +3,9 @@ import type { Edit } from "./version_1.ts";
 
 export default machine({
   name: "shop",
-  versions: { 2: { data: each("orders", ({ euros }: { euros: number }) => ({ cents: 100 * euros })), calls: {} } },
+  versions: {
+    2: { data: each("orders", ({ euros }: { euros: number }) => ({ cents: 100 * euros })), calls: { edit: "same" } },
+  },
   collections: { orders: collection<[string, number], { cents: number }>() },
   commands: {
     edit({ orders }, edits: Edit[]) {

@@ -6,6 +6,10 @@ export type IndexRange = { prefix?: [number]; after?: [number, number]; limit?: 
 
 const convert = (order: Order): Order => ({ ...order, price: Math.round(order.price * 100) });
 
+/** They take and return cents in every build. */
+const FIRST_CALLS = ["fill", "add", "remove", "raise", "orders", "sum", "byCustomer"];
+const sameCalls = (added: string) => Object.fromEntries([...FIRST_CALLS, added].map((name) => [name, "same"] as const));
+
 /** Guests are left out, so commands also move orders into and out of the index. */
 const orders = collections.orders.index("byCustomer", ({ customer }) => customer === 0 ? undefined : [customer]);
 
@@ -35,7 +39,8 @@ function withHalve(build: string, unit: "euros" | "cents") {
 }
 
 function inCents(build: string, conversion: (order: Order, id: number) => Order = convert) {
-  return { ...withHalve(build, "cents"), versions: { 2: { data: each("orders", conversion), calls: {} } } };
+  const calls = sameCalls("halve");
+  return { ...withHalve(build, "cents"), versions: { 2: { data: each("orders", conversion), calls } } };
 }
 
 function withPriceIndex(build: string, omitted?: number) {
@@ -83,7 +88,7 @@ export const renamedField = machine({
   versions: {
     2: {
       data: each("orders", ({ price, ...rest }: Order) => ({ ...rest, total: price }) as unknown as Order),
-      calls: {},
+      calls: sameCalls("byPrice"),
     },
   },
 });

@@ -2,6 +2,7 @@
 import { collection, type CommandsOf, machine } from "@paxos/paxos/machine";
 import Queue from "../../machine/examples/queue.ts";
 import type { Delivery } from "./ledger.ts";
+import { sameCalls } from "../../machine/machines.ts";
 
 type Receipt = [visibleAt: number, id: number];
 type Command = CommandsOf<typeof collections>[string];
@@ -27,7 +28,7 @@ function secondVersion(changed: Partial<Commands>) {
     versions: {
       2: {
         data: ({ counters }) => counters.set("migrations", (counters.get<number>("migrations") ?? 0) + 1),
-        calls: {},
+        calls: sameCalls(...Object.keys({ ...commands, ...queries })),
       },
     },
     collections: { ...collections, counters: collection<"migrations", number>() },

@@ -28,7 +28,7 @@ export default machine({
     sold: collection({ key: z.string(), value: z.object({ orderId: z.string() }) }),
     orders: collection({ key: z.string(), value: Order }).index("byEmail", (order) => [order.email, order.at]),
   },
-  actions: { sendMail: action<z.infer<typeof Order>>() },
+  actions: { sendMail: action({ argument: Order }) },
   commands: {
     hold: withSchema(Hold, ({ holds, sold }, { seat, token }, { now, timers }) => {
       if (holds.get(seat) || sold.get(seat)) throw new Refusal({ code: "taken", seat });

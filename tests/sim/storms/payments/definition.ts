@@ -1,6 +1,7 @@
 // The state machine of CI's storms: payments that a timer settles, in two builds with every paged migration step
 // between them. Money is conserved, so a lost, repeated or unconverted write still breaks `check` long afterwards.
 import { collection, each, eachTimer, machine, walk } from "../../../../src/machine/machine.ts";
+import { sameCalls } from "../../../machine/machines.ts";
 
 interface Payment {
   readonly amount: number;
@@ -29,7 +30,7 @@ export function payments(version: 1 | 2) {
   const indexed = collection<string, number>().index("byAmount", (amount) => [amount]);
   return machine({
     name: "payments",
-    versions: version === 1 ? {} : { 2: { data: TO_CENTS, calls: {} } },
+    versions: version === 1 ? {} : { 2: { data: TO_CENTS, calls: sameCalls("pay", "cancel", "withdraw") } },
     collections: {
       accounts: version === 1 ? indexed : indexed.index("odd", (amount) => amount / euro % 2 === 1 ? [1] : undefined),
       pending: collection<string, Payment>(),
