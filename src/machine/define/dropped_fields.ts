@@ -9,6 +9,7 @@ type Container = Record<PropertyKey, unknown>;
 
 /** Maximum extra validations of a value, which keeps the time linear. Undecided fields then count as used. */
 const MAX_PROBES = 64;
+const MAX_NAME = 200;
 
 /**
  * Returns the paths of the fields of `input`, at any depth, that the schema has ignored in making `output`. `input`
@@ -71,7 +72,6 @@ function probe(schema: StandardSchema, input: unknown, fields: readonly Field[])
 
 /** The schema uses at least one of the fields. Returns the groups of fields that it may still ignore. */
 function narrow(input: unknown, fields: Field[], issues: NonNullable<Validation["issues"]>): Field[][] {
-  const idOf = (path: Path) => JSON.stringify(Array.from(path, (segment) => String(keyOf(segment))));
   const named = new Set(issues.map(({ path = [] }) => idOf(path)));
   const isUsed = (field: Field) => fields.length === 1 || named.has(idOf(field));
   const used = fields.filter(isUsed);
@@ -118,6 +118,9 @@ export function valueAt(root: unknown, field: Field): unknown {
   return field.reduce((value, name) => (value as Container)[name], root);
 }
 
-function keyOf(segment: Path[number]): PropertyKey {
-  return typeof segment === "object" ? segment.key : segment;
+/** Identifies a field. Names are cut off, or a long one with many fields inside it would take quadratic time. */
+export function idOf(path: Path): string {
+  return Array.from(path, (name) => `\0${String(typeof name === "object" ? name.key : name).slice(0, MAX_NAME)}`).join(
+    "",
+  );
 }

@@ -2,7 +2,7 @@
 // nothing more. A field is lost if the result lacks it, the conversion has not read it, and `drops` does not list it.
 import { fromJson } from "../../common/json.ts";
 import { failureQuoting } from "../../store/refusals.ts";
-import { type Field, ignoredFields, missingFields, valueAt } from "../define/dropped_fields.ts";
+import { type Field, idOf, ignoredFields, missingFields, valueAt } from "../define/dropped_fields.ts";
 import { formatPath } from "../define/schema.ts";
 
 /** Maximum number of lost fields that an error names. */
@@ -53,13 +53,9 @@ export class NamedFields {
   }
 }
 
-function idOf(field: Field): string {
-  return field.map((name) => `\0${name}`).join("");
-}
-
 /** Returns a field without the positions in lists: `lines.note` stands for that field of all lines. */
 function namesOf(field: Field): string[] {
-  return field.filter((name) => typeof name === "string").join(".").split(".");
+  return idOf(field.filter((name) => typeof name === "string")).slice(1).split(/[.\0]/);
 }
 
 /** An entry of `drops` covers the fields inside it too, and `*` is any name. */
