@@ -120,7 +120,7 @@ export function valueAt(root: unknown, field: Field): unknown {
 
 /** Identifies a field. Names are cut off, or a long one with many fields inside it would take quadratic time. */
 export function idOf(path: Path): string {
-  return Array.from(path, (name) => `\0${String(typeof name === "object" ? name.key : name).slice(0, MAX_NAME)}`).join(
-    "",
-  );
+  let id = "";
+  for (const name of path) id += `\0${String(typeof name === "object" ? name.key : name).slice(0, MAX_NAME)}`;
+  return id;
 }
