@@ -4,7 +4,7 @@ import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { MachineCluster, MODES, NAMES, sourceHashOf, spend } from "./machine_cluster.ts";
 import { assertSeen, observe } from "./operator_view.ts";
 import { BY_PRICE, CENTS, Cents, EUROS, Euros, SAME_CALLS } from "./shops.ts";
 import type { Commit } from "../../src/store/operations.ts";
@@ -76,7 +76,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     const cluster = shop(3, 0);
     deploy(cluster, UnindexedCents, "A");
     cluster.crash("B");
-    cluster.start("B", { createMachine: () => new UnindexedCents() });
+    cluster.start("B", { createMachine: () => new UnindexedCents(), sourceHash: sourceHashOf(UnindexedCents) });
     for (let count = 0; count < 1000; count++, cluster.run(5)) {
       assert(nodeOf(cluster, "B").execution.health.status(null).troubles.some(stopsRollout));
     }
