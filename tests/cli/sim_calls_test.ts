@@ -34,11 +34,25 @@ Deno.test("a sampled call states the range of versions in which it has the same 
   const sampleOf = (create: () => Replicable) => boundSampleOf(create())(() => 0, null);
   assertEquals(sampleOf(shop(1)), '["price",1]@1');
   assertEquals(sampleOf(converting(IN_CENTS)), '["price",100]@2');
-  assertEquals(sampleOf(converting(IN_CENTS, PLANNING)), '["plan"]@1-2');
+  assertEquals(sampleOf(converting(IN_CENTS, PLANNING)), '["plan"]@2');
+  assertEquals(sampleOf(shop(2, PLANNING, { plan: "same" })), '["plan"]@1-2');
 });
 
 Deno.test("the dry run finds a changed call that calls does not list", () => {
-  assertMatch(failureOf(shop(2)), /upgrade \["price",1\]@1 leaves prices\/tea = 1 .*in calls/);
+  assertMatch(failureOf(shop(2)), /upgrade version 2 converts prices, and does not list price/);
+  // Only running this command shows which collection it uses.
+  const setTea = (data: Record<string, Map<string, number>>, given: number) => data.prices!.set("tea", given);
+  const price = (data: Parameters<typeof setTea>[0], given: number) => setTea(data, given);
+  assertMatch(failureOf(shop(2, { commands: { price } })), /upgrade .*does not list price.*nodes would refuse/);
+});
+
+Deno.test("the dry run finds a query that calls does not list", () => {
+  const queries = { tea: ({ prices }: { prices: Map<string, number> }) => prices.get("tea") };
+  assertMatch(failureOf(converting(IN_CENTS, { queries }), shop(1, { queries })), /does not list tea/);
+});
+
+Deno.test("the dry run finds a changed call that is listed as the same", () => {
+  assertMatch(failureOf(shop(2, {}, { price: "same" })), /upgrade \["price",1\]@1 leaves prices\/tea = 1 .*in calls/);
 });
 
 Deno.test("the dry run finds a conversion that is wrong, throws or returns nothing", () => {

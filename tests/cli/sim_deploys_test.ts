@@ -2,10 +2,10 @@
 import { fromFileUrl } from "@std/path";
 import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
-import { droppedFromCall } from "../../src/cli/sim/deploy_check.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { loadDeployed } from "../../src/cli/sim/migrations.ts";
 import {
+  action,
   collection,
   type CommandContext,
   each,
@@ -90,14 +90,14 @@ const BREAKING: Readonly<Record<string, readonly [Release, RegExp]>> = {
     { options: { commands: { add: () => {}, bill: () => {} }, sample: () => ["add"] } },
     /rejects a call of record .*record: { as: NEW_NAME }/,
   ],
-  "a renamed collection": [{ name: "readings" }, /the collection usage has items.*storedAs: "usage"/],
+  "a renamed collection": [{ name: "readings" }, /does not declare usage, which has items.*storedAs: "usage"/],
   "a required field": [
     { items: TAXED, write: withTax },
-    /schema of usage, because tax is missing[^A]*A node would stop the deploy\. Add a version.*each\("usage".*Only if/,
+    /schema of usage rejects .*tax is missing.*add a version .*make it optional/,
   ],
   "a unique index over duplicates": [
     { items: BY_UNITS },
-    /usage.byUnits has the same key for \S+usage\/u0 and \S+usage\/u1/,
+    /usage.byUnits has duplicates for one key \S+usage\/u0 and \S+usage\/u1/,
   ],
 };
 
@@ -107,7 +107,8 @@ for (const [name, [release, expected]] of Object.entries(BREAKING)) {
   });
 }
 
-const inVersion = (version: object) => ({ options: { versions: { 2: { calls: {}, ...version } } } });
+const SAME = { record: "same", bill: "same" };
+const inVersion = (version: object) => ({ options: { versions: { 2: { calls: SAME, ...version } } } });
 const toQuantity = ({ id, units }: Item) => ({ id, quantity: units });
 const dropFirst = walk("usage", ({ usage }, [key]: [string, Item]) => void (key === "u0" && usage!.delete(key)));
 
@@ -138,56 +139,62 @@ function picking(...fields: string[]): StandardSchema<Item> {
   return { "~standard": { version: 1, validate: (value) => ({ value: Object.fromEntries(pick(value)) }) } };
 }
 
-/** Has one name for the optional field of its items, and one for that of its argument. No schema keeps `note`. */
-function lenient(field: string, argument: string, version?: object): Create {
-  const record = withSchema(picking(argument), (db: Db) => db.usage!.set("u", { [field]: 5, note: 1 }));
-  const options = { commands: { record }, sample: () => ["record", { [argument]: 5, note: 1 }] };
+/** Has one name for the optional field of its items, its argument and its action. No item's schema knows `note`. */
+function lenient(names: { field?: string; argument?: string; action?: string } = {}, version?: object): Create {
+  const { field = "units", argument = "units", action: ofAction = "units" } = names;
+  const record = withSchema(picking(argument), (db: Db, _, { now, timers }: CommandContext) => {
+    db.usage!.set("u", { [field]: 5, note: 1 });
+    timers.schedule(now, "report", { [ofAction]: 5 });
+  });
+  const options = {
+    commands: { record, bill: () => {} },
+    actions: { report: action({ argument: picking(ofAction) }) },
+    sample: () => ["record", { [argument]: 5 }],
+  };
   const items = collection({ value: picking(field) });
   return meter({ items, options: { ...options, ...version && inVersion(version).options } });
 }
 
-const toCount = ({ units }: Item) => ({ count: units });
-const OF_ITEMS = /^warning: old items of usage have the field units, .*If it was renamed, add a version.*each\("usage"/;
-const OF_CALLS = /^warning: old calls of record have the field units, .*add a version.*record: { argument/;
-const NO_WARNING = /^A dry run without a cluster found no bugs/;
+const toCount = ({ units, ...rest }: Item) => ({ ...rest, count: units });
 
-const RENAMES: Readonly<Record<string, readonly [Create, RegExp]>> = {
-  "warns of a renamed optional field": [lenient("count", "units"), OF_ITEMS],
-  "warns of a renamed optional argument": [lenient("units", "count"), OF_CALLS],
-  "warns of a field that the version does not convert": [
-    lenient("count", "units", { data: each("usage", (item: Item) => item) }),
-    OF_ITEMS,
+const LOSSES: Readonly<Record<string, readonly [Create, RegExp]>> = {
+  "a renamed optional field": [lenient({ field: "count" }), /usage lacks a field .*units is not in .*add a version/],
+  "a renamed optional argument": [lenient({ argument: "count" }), /invalid argument at units.*record: { argument/],
+  "a renamed optional argument of an action": [lenient({ action: "count" }), /report.*units.*add a version/],
+  "a renamed field that the version does not convert": [
+    lenient({ field: "count" }, { data: each("usage", (item: Item) => item) }),
+    /after the conversion to version 2, .*units is not in/,
   ],
-  "does not warn of a field that the old schema drops too": [lenient("units", "units"), NO_WARNING],
-  "does not warn of converted fields": [
-    lenient("count", "count", { data: each("usage", toCount), calls: { record: { argument: toCount } } }),
-    NO_WARNING,
+  "a migration that forgets a field": [
+    lenient({}, { data: each("usage", ({ units }: Item) => ({ units })) }),
+    /note.*drops/,
+  ],
+  "an old call that the version does not list": [
+    lenient({ field: "count" }, { data: each("usage", toCount), calls: {} }),
+    /does not list record.*"same"/,
   ],
 };
 
-for (const [name, [create, expected]] of Object.entries(RENAMES)) {
-  longTest(`the dry run passes, and ${name}`, () => {
-    const { hasFailed, output } = run(create, lenient("units", "units"));
-    assertEquals(hasFailed, false);
-    assertMatch(output, expected);
+for (const [name, [create, expected]] of Object.entries(LOSSES)) {
+  systemTest(`the dry run fails for ${name}`, () => {
+    assertMatch(failureOf(create, lenient()), expected);
   });
 }
 
-Deno.test("the dry run reports a nested field that a new schema drops, unless a transform moves it", () => {
-  const taking = (transform: (given: { lines: Item[] }) => unknown) => {
-    const validate = (value: unknown) => ({ value: transform(value as never) });
-    const record = withSchema({ "~standard": { version: 1, validate } }, () => {});
-    return meter({ options: { commands: { record } } })();
-  };
-  const droppedBy = (convert: (line: Item) => unknown) =>
-    droppedFromCall(
-      taking((given) => given),
-      taking(({ lines }) => ({ lines: lines.map(convert) })),
-      '["record",{"lines":[{"units":1}]}]',
-    );
-  assertEquals(droppedBy(() => ({})), [["record", "lines[].units"]]);
-  assertEquals(droppedBy(toCount), []);
-});
+const CONVERTED = {
+  data: each("usage", toCount),
+  calls: { record: { argument: toCount }, report: { argument: toCount } },
+};
+const KEEPING: Readonly<Record<string, Create>> = {
+  "a field that the deployed schema ignores too": lenient(),
+  "converted fields": lenient({ field: "count", argument: "count", action: "count" }, CONVERTED),
+};
+
+for (const [name, create] of Object.entries(KEEPING)) {
+  longTest(`the dry run passes without a warning for ${name}`, () => {
+    assertMatch(run(create, lenient()).output, /^A dry run without a cluster found no bugs/);
+  });
+}
 
 systemTest("the dry run names a misspelt timer, with and without --from", () => {
   const record = (_: Db, __: Item, { now, timers }: CommandContext) => timers.schedule(now + 1, "bil");

@@ -32,7 +32,7 @@ function shop(amount: number, changes: object = {}): () => Replicable {
 
 function inCents(convert: (euros: number) => number, changes: object = {}): () => Replicable {
   const step = each("prices", ({ amount }: { amount: number }) => ({ amount: convert(amount) }));
-  return shop(100, { versions: { 2: { data: step, calls: {} } }, ...changes });
+  return shop(100, { versions: { 2: { data: step, calls: { stock: "same" } } }, ...changes });
 }
 
 /** A shop without `check`, and with a further index that no call reads. */

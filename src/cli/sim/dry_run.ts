@@ -37,7 +37,6 @@ export function dryRun(
   createMachine: () => Replicable,
   createDeployed?: () => Replicable,
   writes?: FailedWrites,
-  deployCheck: DeployCheck | undefined = createDeployed && new DeployCheck(createMachine, createDeployed),
   rounds: readonly number[] = ROUNDS,
 ): DryRunResult {
   resetTimeLimit();
@@ -45,6 +44,7 @@ export function dryRun(
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition.commands).map((name) => [name, newTally()]));
   const isGuessed = !definition.hasSample;
+  const deployCheck = createDeployed && new DeployCheck(createMachine, createDeployed);
   const createPair = () => new ReplicaPair(createMachine, createDeployed, writes, deployCheck);
   const deployed = createDeployed && definitionOf(createDeployed());
   const oldCall = createDeployed && boundSampleOf(createDeployed());
@@ -55,7 +55,7 @@ export function dryRun(
     const failure = shrink(createPair, commands, found);
     if (failure.migrated === undefined) return failure;
     // The deploy is to blame only if the new build alone passes rounds that are as long.
-    const alone = dryRun(createMachine, undefined, undefined, undefined, rounds.filter((n) => n <= length));
+    const alone = dryRun(createMachine, undefined, undefined, rounds.filter((n) => n <= length));
     return alone.states ? { ...failure, why: oldDataAdvice(failure, alone.states, definition, deployed!) } : failure;
   };
   for (const [round, length] of rounds.entries()) {

@@ -4,7 +4,6 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/user_sources.ts";
-import { DeployCheck } from "./deploy_check.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
 import { FailedWrites } from "./index_functions.ts";
@@ -35,9 +34,8 @@ export function reportDryRun(
   };
   const writes = new FailedWrites();
   const migrations = new MigrationWatch(findingLostChanges(createMachine, lostChanges, onLateWrite, writes));
-  const deployCheck = createDeployed && new DeployCheck(createMachine, createDeployed);
   const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
-    dryRun(migrations.createMachine, createDeployed, writes, deployCheck)
+    dryRun(migrations.createMachine, createDeployed, writes)
   );
   // Endless promises are a bug too, so they must show before the verdict.
   finishPromises?.();
@@ -49,9 +47,6 @@ export function reportDryRun(
   for (const [name, refusal] of writes.refusals) {
     const { what, why } = withPlace({ commands: [], ...refusal }, path);
     terminal.note(escapeForTerminal(`warning: ${name} was refused, because ${excerpt(what, 300)}. ${why}.`));
-  }
-  for (const { what, why } of deployCheck?.warnings.values() ?? []) {
-    terminal.note(escapeForTerminal(`warning: ${excerpt(what, 300)}. ${why}.`));
   }
   for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));
   if (!definitionOf(createMachine()).hasSample) terminal.note(NO_SAMPLE);

@@ -86,9 +86,11 @@ function watch(
     for (const child of Object.values(part)) remember(key, child, origin);
   };
   // Each call of the machine gets new collections, so nothing needs to be restored.
-  const real: Items = Object.getPrototypeOf(items);
-  // Its only own properties so far are its indexes.
-  for (const source of [items, ...Object.values(items)] as Pick<Items, "scan">[]) {
+  const { get, set, delete: remove } = items;
+  // Its indexes are its own properties. A collection that the call must not use also has its methods there.
+  for (
+    const source of [items, ...Object.values(items).filter((part) => typeof part === "object")] as Pick<Items, "scan">[]
+  ) {
     const { scan } = source;
     source.scan = function (range) {
       const pairs = scan.call(this, range);
@@ -98,19 +100,19 @@ function watch(
     };
   }
   items.get = function (key) {
-    const value = real.get.call(this, key);
+    const value = get.call(this, key);
     remember(key, value, new Error());
     return value;
   };
   items.set = function (key, value) {
     writes.unfinished = { collection, key, value };
-    real.set.call(this, key, value);
+    set.call(this, key, value);
     writes.unfinished = null;
     for (const part of partsOf(key).keys()) snapshots.set(part, snapshotOf(part));
     remember(key, value, new Error());
   };
   items.delete = function (key) {
-    const existed = real.delete.call(this, key);
+    const existed = remove.call(this, key);
     for (const part of partsOf(key).keys()) snapshots.delete(part);
     partsOf(key).clear();
     return existed;

@@ -3,15 +3,13 @@ import { synchronous } from "../../machine/define/calls.ts";
 import type { MachineDefinition, Schema } from "../../machine/machine.ts";
 import { standaloneOf } from "../../machine/define/standalone.ts";
 import { oldestFor } from "../../machine/migrations/call_changes.ts";
-import { programOf, type Replicable } from "../../machine/program.ts";
+import type { Replicable } from "../../machine/program.ts";
 import { bind, Call, withoutUndefined } from "../../machine/run/call.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {
   readonly commands: object;
   readonly version: number;
-  /** The names under which the collections are stored. */
-  readonly storedNames: readonly string[];
   /** Whether the definition has a `sample` function. Without one, command arguments are guessed. */
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
@@ -38,7 +36,6 @@ export function definitionOf(machine: Replicable): TestedDefinition {
   return {
     commands,
     version,
-    storedNames: programOf(machine)!.collections!,
     hasSample: definition.sample !== undefined,
     sample: (random, collections) => {
       const guess = [pick(random, names), pick(random, GUESSES)];
@@ -54,9 +51,9 @@ export function definitionOf(machine: Replicable): TestedDefinition {
 /** Returns the options of `machine()` that give this definition, so that a variant of it can be defined. */
 export function optionsOf(definition: object): MachineDefinition<Schema, object, object> {
   const { version: _, migrations, calls, sameCalls, ...options } = Object(definition);
-  const versions = Object.entries(migrations).map((
-    [version, data],
-  ) => [version, { data, calls: { ...calls[version], ...sameCalls[version] } }]);
+  const versions = Object.entries(migrations).map(([version, data]) => {
+    return [version, { data, calls: { ...calls[version], ...sameCalls[version] } }];
+  });
   return { ...options, versions: Object.fromEntries(versions) };
 }
 

@@ -8,12 +8,12 @@ import type { TestedDefinition } from "./machine_definition.ts";
 
 /** Timers and bookkeeping have names that begin with a dot. */
 const ITEM_KEY = new RegExp(`^${MACHINE_PREFIX}([a-zA-Z][\\w-]*)/`);
-export const ONLY_IF_NEW = "Only if the field is new, and not renamed, can you make it optional instead";
+const ONLY_IF_NEW = "Only if the field is new, and not renamed, can you make it optional instead";
 const PASSES_ALONE = "Similar runs pass without --from";
 const OTHER_CAUSE = "Look for an item, timer or call whose shape or meaning has changed, and convert it in a version";
 
 /** Returns the values in saved states, by the stored name of their collection. */
-export function itemsByCollection(...states: readonly string[]): Map<string, unknown[]> {
+function itemsByCollection(...states: readonly string[]): Map<string, unknown[]> {
   const items = new Map<string, unknown[]>();
   for (const [key, text] of states.flatMap((state) => fromJson<Row[]>(state))) {
     const name = ITEM_KEY.exec(key)?.[1];
@@ -33,15 +33,6 @@ export function versionExample(
   return `versions: { ${version}: { ${part}: ${text}${part === "data" ? ", calls: {}" : ""} } }`;
 }
 
-/** Returns the collections that have items in a saved state, and that the new build cannot reach. */
-export function lostCollections(state: string, { storedNames }: TestedDefinition): Diagnosis[] {
-  return [...itemsByCollection(state).keys()].filter((name) => !storedNames.includes(name)).map((name) => ({
-    what: `the collection ${name} has items, but the new file does not declare it`,
-    why: `If ${name} was renamed, declare the new name with collection({ storedAs: "${name}" }). ` +
-      "To remove it, first deploy a version whose walk deletes its items",
-  }));
-}
-
 /** `ownStates` are states that the new build has produced without a failure, and without the deployed build. */
 export function oldDataAdvice(
   { why, migrated }: Diagnosis,
@@ -54,7 +45,7 @@ export function oldDataAdvice(
     const example = versionExample(newest, deployed, "data", `each("${name}", convert)`);
     return changedFields(name, items, ownItems.get(name) ?? [], example);
   });
-  const cause = lostCollections(migrated!, newest)[0]?.why ?? changes.find(Boolean);
+  const cause = changes.find(Boolean);
   if (!cause) return `${why}. ${PASSES_ALONE}. ${OTHER_CAUSE}`;
   // The message of `check` is the only symptom of its failure. Other advice is about the symptom, and would mislead.
   return [...why.startsWith(CHECK_FAILED) ? [why] : [], PASSES_ALONE, cause].join(". ");

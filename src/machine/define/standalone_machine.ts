@@ -165,13 +165,19 @@ export class StandaloneMachine implements Replicable {
     return this.catalog.open(this.#data.open(false, Infinity));
   }
 
+  /** Returns the data once all of it has been checked, as at a node's start. */
+  checkedData(): MachineData {
+    const { indexes } = this.#data;
+    indexes.finish(indexes.tasks);
+    return this.#data;
+  }
+
   /**
    * Throws if a stored item does not fit a schema or a unique index, or has a field that the schema ignores. With
    * `isBackup`, it accepts the fields that a node would: those that the backup's own build has ignored too.
    */
   checkItems(isBackup = false): void {
-    const { indexes } = this.#data;
-    indexes.finish(indexes.tasks);
+    const { indexes } = this.checkedData();
     const record = this.#data.version().layout.deploy?.build;
     const misfit = misfitsIn(indexes.tasks).find((found) =>
       !found.isUnknownField || !isBackup || (record !== undefined && isNewMisfit(record, found))

@@ -24,14 +24,18 @@ function hashesOf({ ids, outline, source }: BuildRecord): number[] {
   return [...new Set([outline, source, ...ids])];
 }
 
-export function knownMisfit(record: BuildRecord | undefined, check: string, kind: number): KnownMisfit | undefined {
+export function knownMisfit(
+  record: Pick<BuildRecord, "misfits"> | undefined,
+  check: string,
+  kind: number,
+): KnownMisfit | undefined {
   const known = record?.misfits.filter((misfit) => misfit.check === check) ?? [];
   return known.find((misfit) => misfit.kind === kind) ?? known.find((misfit) => misfit.kind === OTHER_KINDS);
 }
 
 /** Returns whether the recorded build fits these items better. */
 export function isNewMisfit(
-  record: BuildRecord,
+  record: Pick<BuildRecord, "misfits">,
   { check, kind, count }: Pick<Misfits, "check" | "kind" | "count">,
 ): boolean {
   const known = knownMisfit(record, check, kind);

@@ -7,8 +7,9 @@ import type { BuildRecord, KnownMisfit, Verdict } from "../program.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { formerBuilds, isFormer, isNewMisfit, isRecorded, listMisfits } from "./build_record.ts";
 import { dueWork } from "./data_version.ts";
-import { hasEmptyCollection, lostCollectionAdvice, lostCollections } from "./lost_collections.ts";
+import { hasEmptyCollection, lostCollections } from "./lost_collections.ts";
 import type { MemberBuilds } from "./member_builds.ts";
+import { objectionTo, objectionToLoss } from "./objections.ts";
 
 /** @internal */
 export class BuildTrial {
@@ -57,15 +58,13 @@ export class BuildTrial {
     const { options, state } = this.node;
     const record = this.#record;
     if (!this.isPending || isFormer(record, state.build)) return null;
+    if (record !== undefined) return objectionTo(state, record);
     // While peers with an earlier protocol serve, a seeming rename can still stop the upgrade at no cost.
-    const isSuspect = record === undefined && options.hasHeardOtherProtocol?.() && !this.#reachesQuorum &&
-      hasEmptyCollection(state);
-    const lost = lostCollections(state).find((name) => isSuspect || record?.collections.includes(name));
-    if (lost !== undefined) {
-      return { summary: `it does not declare ${lost}, which has items`, next: lostCollectionAdvice(lost) };
-    }
+    const isSuspect = options.hasHeardOtherProtocol?.() && !this.#reachesQuorum && hasEmptyCollection(state);
+    const [lost] = isSuspect ? lostCollections(state) : [];
+    if (lost !== undefined) return objectionToLoss(lost);
     const isNewer = state.dataVersion.blocker?.kind === "newer";
-    return this.misfits.find((found) => record ? isNewMisfit(record, found) : isNewer && found.isConverted) ?? null;
+    return this.misfits.find(({ isConverted }) => isNewer && isConverted) ?? null;
   }
 
   get #reachesQuorum(): boolean {

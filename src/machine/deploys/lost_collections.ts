@@ -1,21 +1,24 @@
 // Finds the collections that have items, but that this node's build does not declare, as after a rename in the editor.
 import type { FindingCode, FindingReport } from "../../protocol/diagnostic.ts";
+import type { DataVersion } from "./data_version.ts";
 import { MACHINE_PREFIX } from "../machine_keys.ts";
 import { listOf } from "../run/call_names.ts";
 import { foldersIn } from "../run/key_counts.ts";
-import type { MachineNode } from "../run/runtime_node.ts";
+import type { MachineData } from "../run/machine_data.ts";
 import { Workspace } from "../run/workspace.ts";
 
-function storedCollections({ store }: MachineNode["state"]): string[] {
+type Data = Pick<MachineData, "store" | "program">;
+
+function storedCollections({ store }: Data): string[] {
   // The library's own rows start with a dot.
   return [...foldersIn(new Workspace(store.rows, false, Infinity), MACHINE_PREFIX)].filter((name) => name >= "A");
 }
 
-export function lostCollections(state: MachineNode["state"]): string[] {
+export function lostCollections(state: Data): string[] {
   return storedCollections(state).filter((name) => !state.program.collections.includes(name));
 }
 
-export function hasEmptyCollection(state: MachineNode["state"]): boolean {
+export function hasEmptyCollection(state: Data): boolean {
   const stored = storedCollections(state);
   return state.program.collections.some((name) => !stored.includes(name));
 }
@@ -27,7 +30,9 @@ export function lostCollectionAdvice(name: string): string {
 }
 
 /** Only the build that runs the calls reports them. During a deploy that adds a collection, the old nodes lack it. */
-export function lostCollectionFindings({ name, state }: MachineNode): FindingReport<FindingCode>[] {
+export function lostCollectionFindings(
+  { name, state }: { name: string; state: Data & { dataVersion: DataVersion } },
+): FindingReport<FindingCode>[] {
   const lost = state.dataVersion.isRestoring || state.dataVersion.blocker !== null ? [] : lostCollections(state);
   if (lost.length === 0) return [];
   const text = `the file of node ${name} does not declare ${listOf(lost)}, so its calls cannot see those stored items`;

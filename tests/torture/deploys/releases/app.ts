@@ -20,7 +20,7 @@ const Letter = z.object({ id: z.string(), note: z.string().optional() });
 const Bookings = machine({
   name: "bookings",
   collections: { bookings: collection({ key: z.string(), value: Booking }) },
-  actions: { confirm: action<z.infer<typeof Letter>>(), survey: action<z.infer<typeof Letter>>() },
+  actions: { confirm: action({ argument: Letter }), survey: action({ argument: Letter }) },
   commands: {
     book: withSchema(Order, (state, order, { now, timers }): Receipt => {
       state.bookings.set(order.id, { guest: order.guest, seats: order.seats, note: order.note });

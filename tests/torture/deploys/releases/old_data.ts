@@ -6,19 +6,23 @@ import { HostProcesses } from "./host_process.ts";
 import { BUG_FIX, type Build, FIRST } from "./releases.ts";
 import type { Site } from "./site.ts";
 
-/** More than a node counts of one kind. */
-const MISFITS = 150;
+/** The number of items of each kind that the traffic never rewrites. More than 0.9 counted. */
+const ITEMS = 150;
 
 /** Its bookings have a field that the first build does not know, and it adds items that the first build rejects. */
 const LAX: Build = {
   name: "lax",
   edits: [
+    ["action({ argument: Letter })", "action()"],
     ["value: Booking", "value: z.any()"],
     ["{ guest: order.guest,", "{ floor: 3, guest: order.guest,"],
     ["{ guest: old.guest,", "{ ...old, guest: old.guest,"],
     [
       "const letter =",
-      `if (order.id === "b0") for (let at = 0; at < ${MISFITS}; at++) state.bookings.set("x" + at, { guest: at });
+      `for (let at = 0; order.id === "b0" && at < ${ITEMS}; at++) {
+        state.bookings.set("misfit" + at, { guest: at });
+        state.bookings.set("extended" + at, { guest: "Ann", seats: 1, floor: 7 });
+      }
       const letter =`,
     ],
   ],
@@ -26,14 +30,13 @@ const LAX: Build = {
 
 /** The data must open and serve, take a hotfix, and keep what does not fit. */
 export async function upgradeOldData(site: Site): Promise<void> {
-  const { hosts, hosts: { cluster, processes }, ledger } = site;
+  const { hosts, hosts: { cluster, processes } } = site;
   const directory = join(cluster.directory, "0.9");
   await Deno.mkdir(directory);
   await using oldProcesses = new HostProcesses(await checkOut("0.9", directory));
   hosts.processes = oldProcesses;
   await site.open(LAX);
   await site.stop(cluster.names);
-  const oldIds = ledger.ids;
 
   hosts.processes = processes;
   await site.open(FIRST);
@@ -43,6 +46,6 @@ export async function upgradeOldData(site: Site): Promise<void> {
   const listing = await cluster.client.kv.list("_machine/bookings/");
   assert(listing.outcome === "value", "the bookings could not be listed");
   const items = listing.entries.map(({ text }) => JSON.parse(text!));
-  assert.equal(items.filter(({ guest }) => typeof guest === "number").length, MISFITS, "misfits were lost");
-  assert.equal(items.filter(({ floor }) => floor === 3).length, oldIds.length, "unknown fields were lost");
+  assert.equal(items.filter(({ guest }) => typeof guest === "number").length, ITEMS, "misfits were lost");
+  assert.equal(items.filter(({ floor }) => floor === 7).length, ITEMS, "unknown fields were lost");
 }

@@ -33,7 +33,7 @@ const append = (text: string, more: string): Edit => [text, `${text}, ${more}`];
 const renameNote = (text: string): Edit => [text, text.replace("note", "remark")];
 
 function withVersion(name: string, edits: readonly Edit[], version: string): Build {
-  const imports = append("action, collection", "each, eachTimer");
+  const imports = append("action, collection", "each");
   return { name, edits: [...edits, imports, option(`versions: { 2: ${version} }`)], hasMigration: true };
 }
 
@@ -67,6 +67,7 @@ const IN_HALF_SEATS: Edit[] = [
   ["old.guest, seats", "old.guest, seats: 2 * seats"],
   ["item.seats", "item.seats / 2"],
 ];
+const SAME_CALLS = 'calls: { book: "same", resize: "same", bookings: "same" }';
 const TO_REMARK = "({ note, ...rest }) => ({ ...rest, remark: note })";
 
 export const FIRST: Build = { name: "first", edits: [] };
@@ -103,7 +104,7 @@ export const RELEASES: readonly Release[] = [BUG_FIX, {
   answers: "serving",
   stop: {
     says: [/\bnote\b/, /version/],
-    fix: withVersion("converted-field", RENAMED_FIELD, `{ data: each("bookings", ${TO_REMARK}), calls: {} }`),
+    fix: withVersion("converted-field", RENAMED_FIELD, `{ data: each("bookings", ${TO_REMARK}), ${SAME_CALLS} }`),
   },
 }, {
   // Nothing that is stored shows this change, so each call between the two builds must fail instead.
@@ -139,14 +140,14 @@ export const RELEASES: readonly Release[] = [BUG_FIX, {
     fix: withVersion(
       "filled-in",
       REQUIRED_NOTE,
-      '{ data: each("bookings", (old) => ({ note: "", ...old })), calls: {} }',
+      `{ data: each("bookings", (old) => ({ note: "", ...old })), ${SAME_CALLS} }`,
     ),
   },
 }, {
   ...withVersion(
     "forgetful-migration",
     IN_HALF_SEATS,
-    '{ data: each("bookings", (old) => ({ guest: old.guest, seats: 2 * old.seats })), calls: {} }',
+    `{ data: each("bookings", (old) => ({ guest: old.guest, seats: 2 * old.seats })), ${SAME_CALLS} }`,
   ),
   answers: "serving",
   stop: {
@@ -154,7 +155,7 @@ export const RELEASES: readonly Release[] = [BUG_FIX, {
     fix: withVersion(
       "complete-migration",
       IN_HALF_SEATS,
-      '{ data: each("bookings", (old) => ({ ...old, seats: 2 * old.seats })), calls: {} }',
+      `{ data: each("bookings", (old) => ({ ...old, seats: 2 * old.seats })), ${SAME_CALLS} }`,
     ),
   },
 }];
