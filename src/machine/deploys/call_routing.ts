@@ -125,7 +125,12 @@ export class CallRouting {
 
   #mustKeepFrom(peer: string, update: Update | Invocation): boolean {
     if (!isInvocation(update)) return false;
-    if (isMigration(update)) return this.rollout.unreadyPeers.includes(peer);
+    if (isMigration(update)) {
+      // A peer whose bundle is already in the record has no reason to propose that this one joins it.
+      const record = this.node.state.dataVersion.layout.deploy?.build;
+      const hasTakenOver = isRecorded(record, this.node.membership.heartbeats.of(peer)?.build?.id);
+      return (hasTakenOver && this.rollout.work === "switch") || this.rollout.unreadyPeers.includes(peer);
+    }
     if (!this.#runsHere(update)) return false;
     return this.#compareIndexes(peer) < 0 || !this.#canRun(peer, callOf(update));
   }

@@ -57,6 +57,19 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
+  Deno.test(`the last bundle of a deploy joins the others while they are busy, ${mode}`, () => {
+    const cluster = started();
+    for (const name of "AB") cluster.deploy(release("new"), name);
+    const putForever = (): void => {
+      cluster.submit({ value: '["put",[1,{"email":"ann@x","state":"open"}]]' });
+      cluster.schedule(5, putForever);
+    };
+    putForever();
+    cluster.deploy(release("new"), "C");
+    cluster.run(2000);
+    assertEquals(cluster.node("C").state.dataVersion!.blocker, null);
+  });
+
   Deno.test(`builds with other schemas or IDs share no majority, but one serves if the old build is gone, ${mode}`, () => {
     for (const [first, second] of [[withField("a"), withField("b")], [{ buildId: "a" }, { buildId: "b" }]]) {
       const cluster = started();
