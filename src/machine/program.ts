@@ -192,8 +192,11 @@ export interface CallHistory {
 /** What a build declares about its actions. */
 export interface DeclaredActions {
   readonly names: readonly string[];
-  /** Throws unless a worker of this version may claim now. Returns a function from a stored call to its argument. */
-  open(keys: Keys, name: string, version: number): (call: unknown) => unknown;
+  /**
+   * Throws unless a worker of this version may claim now. Returns a function from a stored call to its argument, which
+   * collects the `ignored` of a `ClaimAnswer`.
+   */
+  open(keys: Keys, name: string, version: number, ignored?: Set<number>): (call: unknown) => unknown;
   /** Like `CallHistory.canRunTimer`, for the stored call of an action. */
   canRun(call: unknown, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
 }

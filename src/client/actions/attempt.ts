@@ -2,12 +2,41 @@
 import { within } from "../../system/platform/within.ts";
 import type { HeldClaim } from "./claim_keeper.ts";
 import type { RunningAttempt } from "./types.ts";
-import { type AttemptEnd, isResultCall, MAX_ACTION_ERROR } from "../../machine/actions/worker_protocol.ts";
+import { type AttemptEnd, type Claim, isResultCall, MAX_ACTION_ERROR } from "../../machine/actions/worker_protocol.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
 import { findNonJson, fromJson } from "../../common/json.ts";
+import { fnv1a } from "../../common/hash.ts";
+import { check } from "../../machine/define/item_schemas.ts";
+import type { StandardSchema } from "../../machine/define/schema.ts";
 import { withoutUndefined } from "../../machine/run/call.ts";
 
 export type Handler = (argument: unknown, attempt: RunningAttempt) => unknown;
+
+/** What a worker knows of its action. It has no `commands` or `schema` if it has only the machine's type. */
+export interface WorkedAction {
+  readonly name: string;
+  readonly version: number;
+  readonly commands?: object | undefined;
+  readonly schema?: StandardSchema | undefined;
+}
+
+/**
+ * Says why the handler would misread an argument; `undefined` if it would not. The nodes check only their own schema,
+ * and the worker may be of a build that they have not accepted. `ignored` is that of the `ClaimAnswer`.
+ */
+export function misreadingOf(
+  { name, schema }: WorkedAction,
+  { argument }: Claim,
+  ignored: readonly number[],
+): string | undefined {
+  if (schema === undefined) return undefined;
+  try {
+    return check(schema, () => structuredClone(argument), "value")
+      .find(({ kind }) => !ignored.includes(fnv1a(`${name} ${kind}`)))?.text;
+  } catch (error) {
+    return `its schema has thrown ${error}`;
+  }
+}
 
 /** What `callHandler` returns if the handler has stopped because its signal has aborted. */
 export const INTERRUPTED: unique symbol = Symbol("interrupted");

@@ -3,6 +3,7 @@ import type { WorkOptions } from "./types.ts";
 import { ActionWorker, type Calls } from "./worker.ts";
 import type { Handler } from "./attempt.ts";
 import { isActionName } from "../../machine/actions/rows.ts";
+import type { StandardSchema } from "../../machine/define/schema.ts";
 
 /** What a worker reads of a machine's definition. */
 type Outline = Readonly<{ version?: number; commands: object; actions?: unknown }>;
@@ -36,6 +37,7 @@ export function work(
     const [expected, isValid] = OPTIONS[option]!;
     if (value !== undefined && !isValid(value as never)) throw new TypeError(`${option} of work must be ${expected}`);
   }
-  const commands = version === (definition?.version ?? 1) ? definition?.commands : undefined;
-  return new ActionWorker(calls, { name, version, commands }, handler, options).run();
+  const own = version === (definition?.version ?? 1) ? definition : undefined;
+  const schema: StandardSchema | undefined = Object(own?.actions)[name]?.argument;
+  return new ActionWorker(calls, { name, version, commands: own?.commands, schema }, handler, options).run();
 }

@@ -1,4 +1,5 @@
 // Gives a worker only the arguments that its version understands.
+import { fnv1a } from "../../common/hash.ts";
 import type { Catalog } from "../define/catalog.ts";
 import { type DeclaredActions, TIMERS } from "../program.ts";
 import type { DeclaredModel } from "../migrations/data_model.ts";
@@ -13,7 +14,7 @@ export function declaredActions(catalog: Catalog, model: DeclaredModel): Declare
   const { calls } = catalog;
   return {
     names: [...calls.actions.keys()],
-    open(keys, name, version) {
+    open(keys, name, version, ignored) {
       // Its results could not run, and a rollback would strand them.
       if (version > model.version) {
         const text = `the worker has version ${version}, and the data has version ${model.version}: finish the deploy`;
@@ -38,8 +39,10 @@ export function declaredActions(catalog: Catalog, model: DeclaredModel): Declare
         // The converted argument has the same limits.
         timerCall(name, call[1], [name]);
         // The worker gets the whole argument, so a field that the schema lacks, as after a rollback, is not dropped.
-        const misfit = misfitsOfCall(calls, call).find(({ isUnknownField }) => !isUnknownField);
+        const misfits = misfitsOfCall(calls, call);
+        const misfit = misfits.find(({ isUnknownField }) => !isUnknownField);
         if (misfit !== undefined) throw new Error(`${misfit.text}: add a version that converts it, and retry it`);
+        for (const { kind } of misfits) ignored?.add(fnv1a(kind));
         return call[1];
       };
     },

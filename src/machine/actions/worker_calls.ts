@@ -96,7 +96,8 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
   if (due.length + lapsed.length === 0 && !actions.names.includes(name)) {
     throw new RefusalError({ code: "unknown_name", text: `${name} is no action of this machine: add it to actions` });
   }
-  const argumentOf = actions.open(keys, name, version);
+  const ignored = new Set<number>();
+  const argumentOf = actions.open(keys, name, version, ignored);
   const claims: Claim[] = [];
   const failed: Failure[] = [];
   const batch = new Attempts(keys, name, now, shared.of(name).length);
@@ -117,7 +118,8 @@ export function takeActions(keys: Keys, request: Request, now: number, { actions
     if (bytes >= BATCH_BYTES) break;
   }
   const token = batch.close(claims.length);
-  const extension = claims.length > 0 && { max_lease_ms: MAX_CLAIM_MS };
+  const extension = claims.length > 0 &&
+    { max_lease_ms: MAX_CLAIM_MS, ...(ignored.size > 0 && { ignored: [...ignored] }) };
   const answer = { actions: claims, lease_ms: CLAIM_MS, ...extension, ...(failed.length > 0 && { failed }) };
   return token !== undefined && isAsStored ? byReference(answer, name, token, version) : answer;
 }

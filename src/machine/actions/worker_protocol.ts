@@ -35,6 +35,8 @@ export interface ClaimAnswer {
   readonly max_lease_ms?: number;
   /** The actions that have no attempt left, or cannot be converted. */
   readonly failed?: readonly Readonly<{ id: string; error: string }>[];
+  /** Hashes of the fields in `actions` that the node's own schema ignores, as after a rollback. */
+  readonly ignored?: readonly number[];
 }
 
 /** How an attempt has ended. With none of these fields, it has succeeded and has no result. */

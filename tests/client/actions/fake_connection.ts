@@ -26,7 +26,7 @@ export const untilAborted: Handler = (_, { signal }) =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 
 export class FakeConnection implements Calls {
-  readonly post = standalone({ attempts: 5 });
+  post = standalone({ attempts: 5 });
   readonly sent: string[] = [];
   readonly attempts: RunningAttempt[] = [];
   readonly errors: { error: unknown; attempt: Attempt | undefined }[] = [];
@@ -38,9 +38,9 @@ export class FakeConnection implements Calls {
   readonly #workers: Promise<void>[] = [];
   readonly #startedMs = performance.now();
 
-  work(handler: Handler, options: WorkOptions = {}, name = "mail"): Promise<void> {
+  work(handler: Handler, options: WorkOptions = {}, name = "mail", { definition } = Post): Promise<void> {
     const counted: Handler = (argument, attempt) => (this.attempts.push(attempt), handler(argument, attempt));
-    const working = work({ calls: this, definition: Post.definition, version: 1 }, name, counted, {
+    const working = work({ calls: this, definition, version: 1 }, name, counted, {
       signal: this.#stopping.signal,
       onError: (error, attempt) => this.errors.push({ error, attempt }),
       ...options,
