@@ -3,9 +3,11 @@ import { collection, machine } from "../../machine/machine.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { CommandSource } from "../../machine/run/commands/entry_run.ts";
 import { CommandRunner, type Selection } from "../../machine/run/commands/command_runner.ts";
-import type { ClientRequest } from "../../protocol/requests.ts";
-import type { ClientAddress, NodeOptions } from "../../node/ports.ts";
+import type { ClientRequest, ProposeRequest } from "../../protocol/requests.ts";
+import type { ClientAddress } from "../../node/ports.ts";
 import { Execution } from "../../node/execution/execution.ts";
+import { Writes } from "../../node/execution/writes.ts";
+import type { Requester } from "../../node/replication/pending_updates.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { Output } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
@@ -121,13 +123,10 @@ class KeepsLeftOutWrites extends CommandRunner {
   }
 }
 
-/** Lets an update follow a predecessor with any result, although the client may still send part of that again. */
-class FollowsAnyResultNode extends FollowingNode {
-  constructor(options: NodeOptions) {
-    super(options);
-    const { sessions } = this.state;
-    sessions.allowsAfter = (predecessor, instanceNumber) =>
-      predecessor === undefined || sessions.resultOf(predecessor, instanceNumber) !== null;
+/** Runs updates as they come, whatever has become of their predecessors. */
+class IgnoresPredecessors extends Writes {
+  override propose(requester: Requester, { after: _, ...request }: ProposeRequest): void {
+    super.propose(requester, request);
   }
 }
 
@@ -152,7 +151,7 @@ export const BATCH_BUGS: readonly BugDefinition[] = causing(["linearizability"],
     name: "batch-overtakes-cut-batch",
     rule: ORDER_RULE,
     ruleRef: "C22",
-    ...withChange({ nodeClass: FollowsAnyResultNode }, NOTING),
+    ...withBuggyParts({ Writes: IgnoresPredecessors }, NOTING),
   },
   {
     // C is at the token's instance, so it has applied only those before it.

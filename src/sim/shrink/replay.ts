@@ -1,4 +1,5 @@
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import type { SessionTag } from "../../store/operations.ts";
 import type { Checker, Running } from "../checkers/checker.ts";
 import { claimsIn, isOfWorker } from "../storms/action_workers.ts";
 import { LIVENESS_CLIENTS, LivenessPhase } from "../storms/liveness.ts";
@@ -157,6 +158,8 @@ class WorkerRequests implements Checker {
   #newestInstance = 0;
   readonly #claims = new Map<string, string>();
   readonly #adapted = new Map<string, ClientRequest>();
+  /** The adapted tag of each session, for the requests that name it as their predecessor. */
+  readonly #tags = new Map<string, SessionTag>();
 
   moment(hosts: Iterable<Running>): null {
     for (const { node } of hosts) this.#newestInstance = Math.max(this.#newestInstance, node?.instanceNumber ?? 0);
@@ -182,6 +185,9 @@ class WorkerRequests implements Checker {
         .replace(/(?<=^\["\.timers\.cancel",\{"id":")[^"]*/, claims[0]!.split(".")[0]!),
       session: [Math.min(openedAt, this.#newestInstance || openedAt), ...rest] as const,
     };
-    return getOrInsert(this.#adapted, requestId, () => ({ ...request, update }));
+    const { after } = request;
+    const order = after && { after: { ...after, session: this.#tags.get(after.session[1]) ?? after.session } };
+    getOrInsert(this.#tags, update.session[1], () => update.session);
+    return getOrInsert(this.#adapted, requestId, () => ({ ...request, update, ...order }));
   }
 }

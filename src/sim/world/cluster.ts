@@ -97,11 +97,9 @@ export function worldOf(
     if (start !== undefined) state.restore(start.snapshot);
     const chain = new TrueChain(state, start?.instanceNumber);
     const checkers = [
-      // It is first, because an overtaking also leads to a wrong state, which says less.
-      ...(sendsBatches(subject) ? [new OrderChecker()] : []),
       ...stepCheckers(chain, createMachine !== undefined),
       ...(actionsOfAllBuilds(subject).length > 0 ? [new ActionChecker(chain)] : []),
-      ...(sendsBatches(subject) ? [new BatchedReadChecker(chain, before(names))] : []),
+      ...(sendsBatches(subject) ? [new BatchedReadChecker(chain, before(names)), new OrderChecker()] : []),
       ...(subject.createChecker ? [subject.createChecker(chain)] : []),
     ];
     return { chain, checkers };
