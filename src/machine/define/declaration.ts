@@ -1,7 +1,7 @@
 import { fnv1a } from "../../common/hash.ts";
 import type { CollectionOptions, Key, Schema } from "./collection_types.ts";
 import type { DeclaredIndex } from "../indexes/index_entry.ts";
-import type { ItemSchemas } from "./item_schemas.ts";
+import { type ItemSchemas, strippingUnknownFields } from "./item_schemas.ts";
 import { isSchema } from "./schema.ts";
 
 const INDEXES: unique symbol = Symbol.for("paxos.indexes") as never;
@@ -75,7 +75,8 @@ export function declaredCollections(collections: Schema): ReadonlyMap<string, De
       isUnique: isUnique(`${name}.${index}`, options),
       hash: fnv1a(String(keyOf)),
     }));
-    declared.set(storedName, { name, storedName, indexes, schemas: key || value ? { key, value } : null });
+    const schemas = key || value ? { key, value: value && strippingUnknownFields(value) } : null;
+    declared.set(storedName, { name, storedName, indexes, schemas });
   }
   return declared;
 }

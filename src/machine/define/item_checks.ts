@@ -34,7 +34,7 @@ export function recordFields(
 ): void {
   const record = layout.deploy?.build;
   const added = fields.map(({ kind }) => ({ check: checkNameOf(declared), kind: fnv1a(kind) }))
-    .filter(({ check, kind }) => knownMisfit(record, check, kind) === undefined);
+    .filter((field) => knownMisfit(record, { ...field, isUnknownField: true }) === undefined);
   if (record === undefined || added.length === 0) return;
   keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy: { ...layout.deploy, build: withMisfits(record, added) } }));
 }
@@ -49,14 +49,15 @@ export class RollbackGuard {
     return isNeeded ? new RollbackGuard(declared, record!) : undefined;
   }
 
-  #isForeign(kind: string): boolean {
-    return knownMisfit(this.record, checkNameOf(this.declared), fnv1a(kind))?.isForeign ?? false;
+  #isForeign(kind: string, isUnknownField: boolean): boolean {
+    const check = checkNameOf(this.declared);
+    return knownMisfit(this.record, { check, kind: fnv1a(kind), isUnknownField })?.isForeign ?? false;
   }
 
   /** Ends the call if its code would get an item that its types do not describe. */
   checkRead(keys: Keys, id: string, text: string): void {
     const misfits = misfitsOf(this.declared.schemas!, id, text);
-    if (!misfits.some(({ kind, isUnknownField }) => !isUnknownField && this.#isForeign(kind))) return;
+    if (!misfits.some(({ kind, isUnknownField }) => !isUnknownField && this.#isForeign(kind, false))) return;
     // The caller may have no right to read the item, so it gets neither the key nor the field.
     keys.defer(
       `a later release has stored an item of ${this.declared.name} that the schema rejects: ` +
@@ -68,7 +69,7 @@ export class RollbackGuard {
   keepFields(keys: Keys, stored: string, text: string): string {
     const { name, schemas } = this.declared;
     if (schemas!.value === undefined) return text;
-    const isKept = (field: string): boolean => this.#isForeign(unknownFieldKind(field));
+    const isKept = (field: string): boolean => this.#isForeign(unknownFieldKind(field), true);
     const kept = withKeptFields(schemas!.value, fromJson(stored), fromJson(text), isKept);
     if (kept !== undefined) return JSON.stringify(kept);
     return keys.defer(

@@ -1,13 +1,15 @@
 // Checks an item against the schemas of its collection. A schema only checks: storing its output would drop the fields
 // that a newer release has written. So an item fits only if the output adds and changes nothing, or the code would see
 // something other than its types say.
+import { attempt } from "../../common/error_text.ts";
 import { fromJson, isObjectPrototype } from "../../common/json.ts";
 import { decodeKey } from "./key_encoding.ts";
 import type { Misfit } from "./misfits.ts";
-import { formatPath, type Path, type StandardSchema, validate } from "./schema.ts";
+import { formatPath, type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
 
 export type ItemSchemas = Readonly<Record<"key" | "value", StandardSchema | undefined>>;
 
+const SUBJECT = "a collection's schema";
 const MAX_MESSAGE_LENGTH = 100;
 /** How many problems of one item are described. */
 const MAX_PROBLEMS = 32;
@@ -21,13 +23,30 @@ export function misfitsOf({ key, value }: ItemSchemas, id: string, text: string)
   return key ? [...check(key, () => decodeKey(id), "key"), ...misfits] : misfits;
 }
 
+/**
+ * Returns a schema that accepts the same values, and whose output lacks the fields that it does not declare. ArkType
+ * passes those on by default, so a renamed optional field would go unnoticed.
+ */
+export function strippingUnknownFields(schema: StandardSchema): StandardSchema {
+  const stripping: StandardSchema | undefined = attempt(() => Object(schema).onDeepUndeclaredKey?.("delete"));
+  if (!stripping) return schema;
+  const validateAndStrip = (value: unknown): Validation => {
+    // The stripping schema also accepts the fields that the given one is told to reject.
+    const result = validate(schema, value, SUBJECT);
+    if (result.issues) return result;
+    const stripped = validate(stripping, value, SUBJECT);
+    return stripped.issues ? result : stripped;
+  };
+  return { "~standard": { ...schema["~standard"], validate: validateAndStrip } };
+}
+
 /** Returns the `kind` of a misfit for a field that a schema ignores. */
 export function unknownFieldKind(name: PropertyKey): string {
   return `unknown ${String(name)}`;
 }
 
 export function check(schema: StandardSchema, read: () => unknown, part: "key" | "value"): Misfit[] {
-  const { value: output, issues } = validate(schema, read(), "a collection's schema");
+  const { value: output, issues } = validate(schema, read(), SUBJECT);
   // A schema may change its input, as by filling in a default.
   const item = read();
   const subjectAt = (path: Path): string =>
@@ -60,18 +79,19 @@ type Differences = Readonly<Record<"changed" | "dropped", Path[]>>;
 function compare(input: unknown, output: unknown, path: PropertyKey[], found: Differences): void {
   if (input === output) return;
   if (!hasSameForm(input, output)) return note(found.changed, path);
-  const [given, made] = [input, output] as Record<PropertyKey, unknown>[];
+  const given = input as Record<PropertyKey, unknown>;
+  const made = output as Record<PropertyKey, unknown>;
   const descend = (name: PropertyKey, part: unknown): void => {
-    if (part === made![name]) return;
+    if (part === made[name]) return;
     path.push(name);
-    if (name in made!) compare(part, made![name], path, found);
+    if (Object.hasOwn(made, name)) compare(part, made[name], path, found);
     else note(found.dropped, path);
     path.pop();
   };
   // `for in` would turn each position into text, which takes longer than most schemas.
   if (Array.isArray(input)) return input.forEach((part, position) => descend(position, part));
   for (const name in given) descend(name, given[name]);
-  for (const name in made) if (!Object.hasOwn(given!, name)) descend(name, undefined);
+  for (const name in made) if (!Object.hasOwn(given, name)) descend(name, undefined);
 }
 
 function hasSameForm(input: unknown, output: unknown): boolean {

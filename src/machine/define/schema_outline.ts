@@ -3,7 +3,10 @@ import { type StandardSchema, validate } from "./schema.ts";
 
 /** How far nested objects are probed. A recursive schema would go on for ever. */
 const MAX_DEPTH = 6;
-const MAX_FIELDS = 2000;
+/** Each option of a recursive union reads the same fields again, so the reads grow exponentially with the depth. */
+const MAX_READS = 1000;
+/** The parts of a JSON Schema that may be computed, as from the clock. So may any number. */
+const SAMPLE = /^(default|examples?)$/;
 
 /**
  * Returns text that changes with a schema's fields, and is the same in every process. The standard cannot describe a
@@ -11,26 +14,25 @@ const MAX_FIELDS = 2000;
  */
 export function outlineOf(schema: StandardSchema | undefined): string {
   if (schema === undefined) return "";
-  const fields = new Set<string>();
+  const reads: string[] = [];
   // Some libraries take a list for an object too, so a list shows the fields of their lists' elements.
-  for (const plain of [{}, [undefined]]) attempt(() => validate(schema, probe(plain, [], fields)));
+  for (const plain of [{}, [undefined]]) attempt(() => validate(schema, probe(plain, [], reads)));
   const described = attempt(() => {
     const json = Object(schema)["~standard"].jsonSchema.input({ target: "draft-2020-12" });
-    // A default or a bound may be computed, as from the clock.
-    return JSON.stringify(json, (name, value) => name === "default" || typeof value === "number" ? undefined : value);
+    return JSON.stringify(json, (name, value) => SAMPLE.test(name) || typeof value === "number" ? undefined : value);
   });
-  return `${[...fields].sort()} ${described ?? ""}`;
+  return `${[...new Set(reads)].sort()} ${described ?? ""}`;
 }
 
 /** Returns an object that seems to have every field, and records those that are read. */
-function probe(plain: object, path: readonly string[], fields: Set<string>): object {
+function probe(plain: object, path: readonly string[], reads: string[]): object {
   return new Proxy(plain, {
     has: () => true,
     get(_, name): unknown {
       if (typeof name === "symbol" || (name in plain && name !== "0")) return Reflect.get(plain, name);
-      if (path.length === MAX_DEPTH || fields.size >= MAX_FIELDS) return undefined;
-      fields.add([...path, name].join("."));
-      return probe(plain, [...path, name], fields);
+      if (path.length === MAX_DEPTH || reads.length >= MAX_READS) return undefined;
+      reads.push([...path, name].join("."));
+      return probe(plain, [...path, name], reads);
     },
   });
 }

@@ -1,14 +1,16 @@
 // The layout row records which build runs calls, and how well that build fits the data. Another build must fit it as
 // well before it takes over, so an old misfit blocks no hotfix, and hides no new one (C19 in safety.md).
-import { OTHER_KINDS } from "../indexes/misfit_counts.ts";
+import { MAX_MISFITS, OTHER_KINDS } from "../indexes/misfit_counts.ts";
 import type { Misfits } from "../indexes/misfits.ts";
 import type { BuildRecord, KnownMisfit } from "../program.ts";
 import type { OwnBuild } from "./build_id.ts";
 
 /** How many hashes of former builds are kept. Every page of a migration writes them. */
 const MAX_FORMER = 64;
-/** How many kinds of misfits are listed for one check. More come only from items whose fields are named by data. */
+/** How many unknown fields are listed for one check, and how many other kinds of misfits. */
 const MAX_KINDS = 16;
+
+type Kind = Pick<Misfits, "check" | "kind" | "isUnknownField">;
 
 export function isRecorded(record: BuildRecord | undefined, id: number | undefined): boolean {
   return id !== undefined && (record?.ids.includes(id) ?? false);
@@ -20,26 +22,27 @@ export function isFormer(record: BuildRecord | undefined, { id, outline, source 
   return [id, outline, source].some((hash) => record?.former.includes(hash) && !hashesOf(record).includes(hash));
 }
 
+/** In this order, a revert that shares only the outline with a build does not forget that build. */
 function hashesOf({ ids, outline, source }: BuildRecord): number[] {
-  return [...new Set([outline, source, ...ids])];
+  return [...new Set([...ids, source, outline])];
 }
 
+/** However many unknown fields the items have, those do not stand for an item that a schema rejects. */
 export function knownMisfit(
   record: Pick<BuildRecord, "misfits"> | undefined,
-  check: string,
-  kind: number,
+  { check, kind, isUnknownField }: Kind,
 ): KnownMisfit | undefined {
   const known = record?.misfits.filter((misfit) => misfit.check === check) ?? [];
-  return known.find((misfit) => misfit.kind === kind) ?? known.find((misfit) => misfit.kind === OTHER_KINDS);
+  const others = known.filter((misfit) => misfit.kind === OTHER_KINDS);
+  const otherFields = isUnknownField ? others.find(({ count }) => count === undefined) : undefined;
+  return known.find((misfit) => misfit.kind === kind && kind !== OTHER_KINDS) ?? otherFields ??
+    others.find(({ count }) => count !== undefined);
 }
 
 /** Returns whether the recorded build fits these items better. */
-export function isNewMisfit(
-  record: Pick<BuildRecord, "misfits">,
-  { check, kind, count }: Pick<Misfits, "check" | "kind" | "count">,
-): boolean {
-  const known = knownMisfit(record, check, kind);
-  return known === undefined || count > (known.count ?? Infinity);
+export function isNewMisfit(record: Pick<BuildRecord, "misfits">, found: Kind & Pick<Misfits, "count">): boolean {
+  const known = knownMisfit(record, found);
+  return known === undefined || found.count > (known.count ?? Infinity);
 }
 
 /** Lists what a build has found. `isRollback` is set if whatever is new was written by a later build. */
@@ -48,35 +51,49 @@ export function listMisfits(
   found: readonly Misfits[],
   isRollback: boolean,
 ): KnownMisfit[] {
-  return [...Map.groupBy(found, ({ check }) => check)].flatMap(([check, all]) => {
-    const listed = all.filter(({ kind }) => kind !== OTHER_KINDS).slice(0, MAX_KINDS).map((misfits): KnownMisfit => ({
+  return shortened(found.map((misfits): KnownMisfit => {
+    const { check, kind, count, isUnknownField } = misfits;
+    const known = knownMisfit(record, misfits);
+    const mayBeNew = isRollback && (isNewMisfit(record!, misfits) || (isUnknownField && known!.kind === OTHER_KINDS));
+    return {
       check,
-      kind: misfits.kind,
-      ...(!misfits.isUnknownField && { count: misfits.count }),
-      ...((knownMisfit(record, check, misfits.kind)?.isForeign || (isRollback && isNewMisfit(record!, misfits))) &&
-        { isForeign: true }),
-    }));
-    if (listed.length === all.length) return listed;
-    const isForeign = isRollback || knownMisfit(record, check, OTHER_KINDS)?.isForeign;
-    return [...listed, { check, kind: OTHER_KINDS, ...(isForeign && { isForeign }) }];
-  });
+      kind,
+      ...(!isUnknownField && { count }),
+      ...((known?.isForeign || mayBeNew) && { isForeign: true }),
+    };
+  }));
 }
 
 /** Returns the record with more kinds of misfits, which replace those that it has of the same kind. */
 export function withMisfits(record: BuildRecord, added: readonly KnownMisfit[]): BuildRecord {
-  const misfits = record.misfits.filter((old) =>
-    !added.some(({ check, kind }) => old.check === check && old.kind === kind)
-  );
-  for (const misfit of added) {
-    const listed = misfits.filter(({ check }) => check === misfit.check);
-    if (listed.length < MAX_KINDS) misfits.push(misfit);
-    else if (listed.every(({ kind }) => kind !== OTHER_KINDS)) misfits.push({ check: misfit.check, kind: OTHER_KINDS });
-  }
-  return { ...record, misfits };
+  const byKind = new Map([...record.misfits, ...added].map((misfit) => [`${groupOf(misfit)} ${misfit.kind}`, misfit]));
+  return { ...record, misfits: shortened([...byKind.values()]) };
 }
 
-/** Returns the `former` of the record that follows this one. */
-export function formerBuilds(record: BuildRecord | undefined): number[] {
-  const last = record === undefined ? [] : hashesOf(record);
-  return [...record?.former.filter((hash) => !last.includes(hash)) ?? [], ...last].slice(-MAX_FORMER);
+function groupOf({ check, count }: KnownMisfit): string {
+  return `${check} ${count === undefined}`;
+}
+
+/** Lets one entry stand for the kinds beyond the limit. */
+function shortened(misfits: readonly KnownMisfit[]): KnownMisfit[] {
+  return [...Map.groupBy(misfits, groupOf).values()].flatMap((all) => {
+    if (all.length <= MAX_KINDS) return all;
+    const listed = all.filter(({ kind }) => kind !== OTHER_KINDS).slice(0, MAX_KINDS);
+    const { check, count } = all[0]!;
+    const isForeign = all.some((misfit) => misfit.isForeign && !listed.includes(misfit));
+    const limit = count !== undefined && { count: MAX_MISFITS };
+    return [...listed, { check, kind: OTHER_KINDS, ...limit, ...(isForeign && { isForeign }) }];
+  });
+}
+
+/**
+ * Returns the `former` of the record with which a build takes over. A rollback forgets the builds that it undoes:
+ * deploying one of them again is no rollback, and must pass the trial.
+ */
+export function formerBuilds(record: BuildRecord | undefined, { id, outline, source }: OwnBuild): number[] {
+  if (record === undefined) return [];
+  const last = hashesOf(record);
+  const earlier = record.former.filter((hash) => !last.includes(hash));
+  const own = earlier.findIndex((hash) => [id, outline, source].includes(hash));
+  return own >= 0 ? earlier.slice(0, own) : [...earlier, ...last].slice(-MAX_FORMER);
 }

@@ -24,7 +24,7 @@ export class BuildTrial {
     return this.node.state.dataVersion.layout.deploy?.build;
   }
 
-  /** Whether the build could take over, and has not. Data that it cannot use at all, as in a restore, proves nothing. */
+  /** Whether the build could take over, and has not. Data that it cannot use, as in a restore, proves nothing. */
   get isPending(): boolean {
     return dueWork(this.node.state.dataVersion) === "switch";
   }
@@ -53,7 +53,7 @@ export class BuildTrial {
     return misfitsIn(this.node.state.indexes.tasks);
   }
 
-  /** With no record, the first build makes its misfits the old ones, except for those that its own conversion leaves. */
+  /** With no record, the first build makes its misfits the old ones, except those that its own conversion leaves. */
   get objection(): Objection | null {
     const { options, state } = this.node;
     const record = this.#record;
@@ -102,7 +102,7 @@ export class BuildTrial {
     const record = this.#record;
     const { build, build: { outline, source }, program: { collections } } = this.node.state;
     const misfits = [...listMisfits(record, this.misfits, isFormer(record, build)), ...this.#unchecked];
-    return { ids, outline, source, former: formerBuilds(record), collections, misfits };
+    return { ids, outline, source, former: formerBuilds(record, build), collections, misfits };
   }
 
   /**

@@ -7,7 +7,8 @@ export const MAX_MISFITS = 1000;
 export const OTHER_KINDS = 0;
 /** The only kind of misfit with a unique index. */
 export const DUPLICATE: number = fnv1a("duplicate");
-const MAX_KINDS = 64;
+/** Unknown fields leave room for the misfits that matter more. */
+const MAX_KINDS = { all: 96, withUnknownFields: 64 };
 
 interface Kind {
   readonly isUnknownField: boolean;
@@ -15,6 +16,8 @@ interface Kind {
   readonly texts: Map<string, string>;
   /** Set once an item was left out. */
   hasMore: boolean;
+  /** The key that was added last. */
+  last?: string;
 }
 
 /** The misfits that one check has found, by the hash of their kind. */
@@ -30,11 +33,19 @@ export class MisfitCounts {
     for (const { texts } of this.kinds.values()) texts.delete(key);
     for (const { kind: name, text, isUnknownField = false } of misfits) {
       const hash = fnv1a(name);
-      const id = this.kinds.has(hash) || this.kinds.size < MAX_KINDS ? hash : OTHER_KINDS;
-      const kind = this.kinds.get(id) ?? { isUnknownField, texts: new Map(), hasMore: false };
+      const limit = isUnknownField ? MAX_KINDS.withUnknownFields : MAX_KINDS.all;
+      const id = this.kinds.has(hash) || this.kinds.size < limit ? hash : OTHER_KINDS;
+      const kind: Kind = this.kinds.get(id) ?? { isUnknownField, texts: new Map(), hasMore: false };
       this.kinds.set(id, kind);
-      if (kind.texts.size < MAX_MISFITS) kind.texts.set(key, text);
-      else kind.hasMore = true;
+      if (kind.texts.size === MAX_MISFITS) {
+        kind.hasMore = true;
+        // All items may have an unknown field for good. Keeping the last one too saves a queue, whose first items go
+        // first, from being checked again after every 1,000 of them.
+        if (!isUnknownField) continue;
+        kind.texts.delete(kind.last!);
+      }
+      kind.texts.set(key, text);
+      kind.last = key;
     }
     let isIncomplete = false;
     for (const [id, { texts, hasMore }] of this.kinds) {

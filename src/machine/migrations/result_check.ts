@@ -88,8 +88,8 @@ export class ResultCheck {
   #checkSchemas({ name }: ConvertingItems, id: string, text: string, counts: Record<string, number>): void {
     const declared = this.catalog.collections.get(name)!;
     const misfits = declared.schemas === null ? [] : misfitsOf(declared.schemas, id, text);
-    for (const [kind, problem] of new Map(misfits.map(({ kind, text }) => [kind, text]))) {
-      if (this.#isNew(checkNameOf(declared), fnv1a(kind), counts)) {
+    for (const [kind, { text: problem, isUnknownField }] of new Map(misfits.map((one) => [one.kind, one]))) {
+      if (this.#isNew(checkNameOf(declared), fnv1a(kind), counts, isUnknownField)) {
         throw new Error(`the item does not fit the schema of ${declared.name}, because ${problem}`);
       }
     }
@@ -114,12 +114,12 @@ export class ResultCheck {
   }
 
   /** Counts a misfit, and returns whether there are now more of its kind than the record has. */
-  #isNew(check: string, kind: number, counts: Record<string, number>): boolean {
+  #isNew(check: string, kind: number, counts: Record<string, number>, isUnknownField = false): boolean {
     const record = this.layout.deploy!.build!;
     // Every page stores the counts, so only the few kinds that have a limit are counted.
-    if (!isNewMisfit(record, { check, kind, count: MAX_MISFITS })) return false;
+    if (!isNewMisfit(record, { check, kind, isUnknownField, count: MAX_MISFITS })) return false;
     const name = `${check} ${kind}`;
     counts[name] = (counts[name] ?? 0) + 1;
-    return isNewMisfit(record, { check, kind, count: counts[name] });
+    return isNewMisfit(record, { check, kind, isUnknownField, count: counts[name] });
   }
 }

@@ -52,6 +52,28 @@ Deno.test("after a rollback, only the calls that read an item with a later build
   assertEquals(cluster.ask('["get",0]'), { email: "0@x", state: "open" });
 });
 
+Deno.test("a build that was rolled back must pass the trial again", async () => {
+  const First = release("first");
+  const Next = release("next", { checks: WITH_TAX });
+  const cluster = Shop.with(First, undefined, 0);
+  await cluster.roll(Next);
+  await cluster.roll(First);
+  cluster.put(0);
+  cluster.deploy(Next, "A");
+  await assertSeen(cluster, "BC ready, status fails: unfit_file", "tax is missing");
+});
+
+Deno.test("after a rollback, set keeps a later build's field among many old unknown ones", async () => {
+  const First = release("first");
+  const cluster = Shop.with(First);
+  cluster.put(1, Object.fromEntries(Array.from({ length: 20 }, (_, number) => [`extra${number}`, 1])));
+  await cluster.roll(release("next", { checks: WITH_PHONE }));
+  cluster.put(0, { phone: "555" });
+  await cluster.roll(First);
+  cluster.put(0);
+  assertEquals(cluster.ask('["get",0]'), { email: "0@x", state: "open", phone: "555" });
+});
+
 Deno.test("a revert is recognized by its source if the schemas' outlines do not show the change", async () => {
   const cluster = Shop.with(release("first", { buildId: "1" }));
   const sourceHash = sourceHashOf(cluster.Machine);
@@ -84,7 +106,8 @@ const Cart = object({
   owner: optionalPart(object({ name: text })),
   lines: listOf(object({ item: text, count: number })),
 });
-const [TEA, JAM] = [{ item: "tea", count: 1 }, { item: "jam", count: 2 }];
+const TEA = { item: "tea", count: 1 };
+const JAM = { item: "jam", count: 2 };
 const GIFT = { ...TEA, gift: true };
 const kept = (item: object) =>
   withKeptFields(Cart, { owner: { name: "a", phone: 5, own: 1 }, lines: [GIFT, JAM] }, item, (name) => name !== "own");
@@ -108,8 +131,24 @@ Deno.test("a schema's outline changes with an optional field, but not with a gen
     "~standard": { ...fields["~standard"], jsonSchema: { input: json } },
   });
   let clock = 0;
-  const Stamped = withJson(object({ at: withDefault(number, 0) }), () => ({ default: `t${clock++}`, maximum: clock }));
+  const Stamped = withJson(
+    object({ at: withDefault(number, 0) }),
+    () => ({ default: `t${clock++}`, examples: [`t${clock}`], maximum: clock }),
+  );
   assertEquals(outlineOf(Stamped), outlineOf(Stamped));
   const nested = (name: string) => outlineOf(object({ lines: listOf(object({ [name]: optionalPart(text) })) }));
   assert(nested("discount") !== nested("discountPercent"));
+});
+
+Deno.test("the outline of a recursive union takes a bounded number of steps", () => {
+  let steps = 0;
+  const Expression: StandardSchema = schema((node) => {
+    assert(++steps < 100_000);
+    for (let option = 0; node !== undefined && option < 8; option++) {
+      for (const side of ["left", "right"]) Expression["~standard"].validate(Object(node)[side]);
+    }
+    return { issues: [{ message: "no option fits" }] };
+  });
+  assert(outlineOf(Expression).includes("left.right"));
+  assert(steps < 100_000);
 });

@@ -19,7 +19,7 @@ export const counts = { validations: 0 };
 export const optional = (check: Checks[string]) => (value: unknown) => value === undefined || check(value);
 
 /** Its output lacks the fields that it does not know. */
-function schemaOf(checks: Checks): StandardSchema<Order> {
+export function schemaOf(checks: Checks): StandardSchema<Order> {
   const validate = (value: unknown) => {
     counts.validations++;
     const [field] = Object.keys(checks).filter((field) => !checks[field]!((value as Order)[field]));

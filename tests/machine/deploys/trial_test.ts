@@ -1,9 +1,11 @@
 import { collection, each, eachTimer, machine, walk } from "../../../src/machine/machine.ts";
+import { MAX_MISFITS, MisfitCounts } from "../../../src/machine/indexes/misfit_counts.ts";
 import type { CallGuard } from "../../../src/machine/run/call_guard.ts";
 import { REFUSALS } from "../../../src/store/refusals.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
 import { MODES, NAMES } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
+import { schema } from "../schemas.ts";
 import { ALL_WELL } from "./deploy_cluster.ts";
 import {
   type Checks,
@@ -15,6 +17,7 @@ import {
   type Order,
   partsOf,
   release,
+  schemaOf,
   Shop,
   WITH_TAX,
 } from "./shop_releases.ts";
@@ -172,6 +175,39 @@ Deno.test("a build that stores fields beyond its schema can be replaced by a hot
   cluster.put(0, { extra: 1 });
   await cluster.roll(release("hotfix"));
   assertEquals([cluster.put(0), cluster.ask('["get",0]')], ["hotfix", { email: "0@x", state: "open" }]);
+});
+
+Deno.test("many unknown fields block no hotfix, and hide no item that a new schema rejects", async () => {
+  const cluster = Shop.with(release("first"));
+  for (const id of [0, 1, 2, 3]) {
+    cluster.put(id, Object.fromEntries(Array.from({ length: 30 }, (_, number) => [`extra${id}_${number}`, 1])));
+  }
+  cluster.put(4, { note: 7 });
+  await cluster.roll(release("hotfix"));
+  cluster.deploy(release("hurried", { checks: WITH_NOTE }), "A");
+  await assertSeen(cluster, STOPPED, "note is invalid");
+});
+
+Deno.test("a renamed optional field stops the deploy with a library that passes unknown fields on", async () => {
+  const passing = (label: string, checks: Checks) => {
+    const value = { ...schema<Order>((value) => ({ value })), onDeepUndeclaredKey: () => schemaOf(checks) };
+    return machine({ ...partsOf(label, {}), collections: { orders: collection({ value }) } });
+  };
+  const cluster = Shop.with(passing("first", WITH_NOTE));
+  cluster.put(0, { note: "fragile" });
+  cluster.deploy(passing("hurried", { ...FIRST, remark: optional(isText) }), "A");
+  await assertSeen(cluster, STOPPED, "note is not in the schema");
+});
+
+Deno.test("an unknown field may have the name of a method that all objects inherit", () => {
+  assertEquals(Shop.with(release("first")).put(0, { constructor: "Lotus" }), "first");
+});
+
+Deno.test("a queue whose items all have an unknown field needs no further check while it drains", () => {
+  const found = new MisfitCounts();
+  const keys = Array.from({ length: 3 * MAX_MISFITS }, (_, id) => String(id));
+  for (const key of keys) found.set(key, [{ kind: "unknown old", text: "", isUnknownField: true }]);
+  assertEquals(keys.findIndex((key) => found.set(key)), keys.length - 1);
 });
 
 Deno.test("data without a record keeps its misfits and unknown fields, which hide no new ones", async () => {
