@@ -464,6 +464,12 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: NOT_READY,
     next: "Go back to the old file, make the field optional, add a version or `storedAs`, or repair the items.",
   },
+  unlisted_calls: {
+    meaning:
+      "A version that has yet to take effect converts a collection, and does not list a call that seems to use it.",
+    fails: [],
+    next: 'Give the call a conversion or `"same"` in `calls`.',
+  },
   unreachable: {
     meaning: "A node does not answer.",
     fails: ["doctor", "status"],

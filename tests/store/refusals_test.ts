@@ -38,6 +38,7 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
     "the idempotency key has been answered for version 1, in which the command differs: " +
     "repeat the call with that version, or read its effect",
   ],
+  outOfOrder: [[], "busy", "an earlier write of this client has not finished: try again"],
   outdatedCall: [
     [1, 2],
     "refused",

@@ -2,7 +2,6 @@
 import { boundSampleOf, definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { collection, each, machine, Refusal, type StandardSchema, walk } from "../../../src/machine/machine.ts";
 import type { Effect } from "../../../src/node/ports.ts";
-import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { newCalls } from "./repeated_keys.ts";
 import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
 import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
@@ -26,7 +25,7 @@ const VERSIONS = {
       walk("members", ({ members }, [id, old]: [string, Member]) => members!.set(id, { ...old, email: id, fee: 0 })),
       each("members", (member: Member) => ({ ...member, fee: 1 })),
     ],
-    calls: { leave: { argument: (id: string) => id } },
+    calls: { leave: { argument: (id: string) => id }, join: "same" as const },
   },
 };
 
@@ -83,7 +82,6 @@ export class ClubChecker implements Checker {
   #hasRun = false;
   /** Whether the file has had a reason to pass its trial, after which it may serve for good. */
   #mayServe = false;
-  #heardServingPeer = false;
 
   announced(_: Witness, effect: Effect): Violation | null {
     for (const { result: answer, refusal, isApplied } of effect.kind === "chosen" ? newCalls(effect.results) : []) {
@@ -96,25 +94,17 @@ export class ClubChecker implements Checker {
 
   moment(hosts: Iterable<Running>): Violation | null {
     const node = [...hosts].find(({ node }) => node?.options.createMachine === this.unfit.createMachine)?.node;
-    const hadServingPeer = this.#heardServingPeer;
     const hasRun = this.#hasRun;
     this.#hasRun = false;
-    this.#heardServingPeer = Boolean(node && hearsServingPeer(node));
     if (!node) return null;
     const hasMisfit = node.state.store.rows.get(`_machine/members/${FOUNDER}`) !== undefined;
-    const hearsAll = node.peers.every((peer) => node.membership.heartbeats.of(peer) !== null);
-    this.#mayServe ||= node.hasVote && (!hasMisfit || (hearsAll && !this.#heardServingPeer));
-    if (this.#mayServe || !hadServingPeer || !this.#heardServingPeer) return null;
-    this.seen.add("an unfit file beside a serving peer");
-    const rule = "a file that does not fit the data runs no call while a fitting peer serves";
+    const hasRecord = node.state.dataVersion!.layout.deploy?.build !== undefined;
+    this.#mayServe ||= node.hasVote && !(hasMisfit && hasRecord);
+    if (this.#mayServe || !node.hasVote) return null;
+    this.seen.add("an unfit file on recorded data");
+    const rule = "a file that does not fit the data runs no call";
     return hasRun ? { kind: "error", message: `node ${node.name} has run a call with the unfit file`, rule } : null;
   }
-}
-
-function hearsServingPeer({ peers, state, membership: { heartbeats } }: ReplicatedValue): boolean {
-  const builds = peers.flatMap((peer) => heartbeats.of(peer)?.build ?? []);
-  const dataVersion = state.dataVersion?.version;
-  return builds.some(({ version, isOnTrial, hasMistake }) => version === dataVersion && !isOnTrial && !hasMistake);
 }
 
 const PLAIN = club({});
@@ -126,7 +116,8 @@ const MIGRATED = club({ tiers: ["basic", "gold"], unique: true, needsFee: true, 
 export type ClubSubject = (checker: ClubChecker) => Subject;
 
 export const CLUB_SUBJECTS = {
-  "a unique index over duplicates": ({ unfit }) => ({ ...UNIQUE, earlierBuilds: [PLAIN, unfit, PLAIN] }),
+  // Duplicates stop the unique index for good, so the last build does without it.
+  "a unique index over duplicates": ({ unfit }) => ({ ...PLAIN, earlierBuilds: [PLAIN, unfit, UNIQUE, UNIQUE] }),
   "a migration that makes the items fit": ({ unfit }) => ({
     ...MIGRATED,
     earlierBuilds: [PLAIN, unfit, UNIQUE, NEW_TIER],

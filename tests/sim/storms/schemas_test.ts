@@ -9,7 +9,7 @@ import { longTest, repeatedTest } from "../../permissions.ts";
 import { CLUB_SUBJECTS, ClubChecker, type ClubSubject } from "./schema_subjects.ts";
 
 const MAX_SEEDS = 100;
-const SITUATIONS = ["added a duplicate", "refused a duplicate", "an unfit file beside a serving peer"];
+const SITUATIONS = ["added a duplicate", "refused a duplicate", "an unfit file on recorded data"];
 
 function storm(seed: number, subjectOf: ClubSubject, nodeClass: NodeClass) {
   const checker = new ClubChecker();
@@ -34,8 +34,12 @@ for (const [name, subjectOf] of Object.entries(CLUB_SUBJECTS)) {
 }
 
 class SkipsTrial extends Rollout {
-  override get safeguard(): null {
-    return null;
+  protected override get successors(): readonly number[] | null {
+    return this.trial.objection === null ? super.successors : [this.node.state.build.id];
+  }
+
+  override get work(): Rollout["work"] {
+    return this.trial.objection === null ? super.work : "switch";
   }
 }
 
@@ -50,7 +54,10 @@ class IgnoresEarlierCommands extends FollowingNode {
 }
 
 const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
-  "a file on trial runs calls": [withParts(FollowingNode, { Rollout: SkipsTrial }), /with the unfit file/],
+  "a file that has failed its trial takes over": [
+    withParts(FollowingNode, { Rollout: SkipsTrial }),
+    /with the unfit file/,
+  ],
   "a unique index misses the earlier commands of an entry": [IgnoresEarlierCommands, /WRONG/],
 };
 
