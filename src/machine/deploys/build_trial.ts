@@ -125,7 +125,9 @@ export class BuildTrial {
    */
   takeCorrection(): readonly KnownMisfit[] | null {
     const record = this.#record;
-    if (!isRecorded(record, this.node.state.build.id) || this.isChecking) return null;
+    const { build, dataVersion: { isRestoring } } = this.node.state;
+    // Nothing is checked during a restore, which does not mean that the misfits have gone.
+    if (!isRecorded(record, build.id) || isRestoring || this.isChecking) return null;
     const found = [...listMisfits(record, this.misfits, false), ...this.#unchecked];
     const texts = (list: readonly KnownMisfit[]): string[] => list.map((misfit) => JSON.stringify(misfit)).sort();
     const own = texts(found);

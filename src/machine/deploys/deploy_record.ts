@@ -64,6 +64,12 @@ export function takeOver(
   if (versionIn(keys.peek(MACHINE_PREFIX)) !== version) migrate(keys, version, now, program, place);
 }
 
+/** Removes the other builds from the record. They were taken for bundles of this one, but may be canaries. */
+export function keepSoleBuild(keys: Keys, id: number): void {
+  const record = parseLayout(keys.peek(LAYOUT_KEY)).deploy?.build;
+  if (record?.ids.includes(id)) amend(keys, { build: { ...record, ids: [id] } });
+}
+
 /** Replaces the counted misfits. Unknown fields stay, because replicas do not look for them in what commands write. */
 export function correctMisfits(keys: Keys, found: readonly KnownMisfit[]): void {
   const record = parseLayout(keys.peek(LAYOUT_KEY)).deploy?.build;

@@ -75,8 +75,17 @@ export class MemberBuilds {
 
   /** Whether a majority has one build of this node's version. */
   get hasMajorityBuild(): boolean {
-    const all = this.ofOwnVersion;
-    return all.values().some(({ id }) => this.#isQuorum(filter(all, (build) => build.id === id)));
+    return this.majorityBuild(() => true) !== undefined;
+  }
+
+  /** Returns the ID of the build of this node's version for which a majority is ready. */
+  majorityBuild(isReady: (name: string) => boolean): number | undefined {
+    const ready = this.#readyBuilds(isReady);
+    return ready.values().find(({ id }) => this.#isQuorum(filter(ready, (build) => build.id === id)))?.id;
+  }
+
+  #readyBuilds(isReady: (name: string) => boolean): Builds {
+    return new Map([...this.ofOwnVersion].filter(([name]) => isReady(name)));
   }
 
   /**
@@ -85,7 +94,7 @@ export class MemberBuilds {
    */
   successors(isReady: (name: string) => boolean): number[] | null {
     const own = this.node.state.build;
-    const ready: Builds = new Map([...this.ofOwnVersion].filter(([name]) => isReady(name)));
+    const ready = this.#readyBuilds(isReady);
     if (this.#isQuorum(filter(ready, ({ id }) => id === own.id))) return [own.id];
     if (this.hasMajorityBuild) return null;
     const alike = filter(ready, ({ outline, isDeclared }) => outline === own.outline && !isDeclared && !own.isDeclared);
@@ -96,7 +105,7 @@ export class MemberBuilds {
 
   /** Returns the builds that seem to be bundles of one release, which each host has made for itself. */
   #bundlesAmong(alike: Builds): Builds | null {
-    // One of them could also be an abandoned canary, which must not convert the data while a member may still get a fix.
+    // One of them may be an abandoned canary, which must not convert the data while a member may still get a fix.
     if (this.hasStepsAhead) return alike.size === this.node.state.members.names.length ? alike : null;
     const record = this.#record;
     const deployed = filter(alike, ({ id }) => !isRecorded(record, id));

@@ -9,6 +9,7 @@ import type { MachineNode } from "../run/runtime_node.ts";
 import { callOf } from "../run/call.ts";
 import { builtInOf } from "../run/built_ins.ts";
 import { IndexHealth, indexRank, type IndexState } from "../indexes/index_health.ts";
+import { isRecorded } from "./build_record.ts";
 import { BuildTrial } from "./build_trial.ts";
 import { MigrationFailures } from "./migration_failures.ts";
 
@@ -168,10 +169,18 @@ export class Rollout {
     return this.trial.isUndecided || this.awaitsIndexes || this.successors === null ? null : work;
   }
 
+  /** The call that leaves the record to one of its builds, once that has a majority. The leader may have another. */
+  get #claim(): MaintenanceCall | null {
+    const { isUnrecorded, isOwn, layout: { deploy } } = this.node.state.dataVersion;
+    const id = isUnrecorded || isOwn ? undefined : this.builds.majorityBuild(this.#isReady);
+    return isRecorded(deploy?.build, id) ? maintenanceCall(".soleBuild", id!) : null;
+  }
+
   /** Returns the call that does `work`, or corrects the record; `null` if there is none, or after a failure. */
   next(): MaintenanceCall | null {
     const { work } = this;
-    if (work === null || this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity)) return this.#correction;
+    const mustWait = this.node.env.now() < (this.failures.current?.retryAtMs ?? -Infinity);
+    if (work === null || mustWait) return this.#correction ?? this.#claim;
     const { version } = this.#model;
     if (work === "page") return migrationCall(version);
     return maintenanceCall(".takeOver", { version, build: this.trial.recordFor(this.successors!) });

@@ -5,7 +5,7 @@ import { setRecurrences } from "../timers/recurrences.ts";
 import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/timer_calls.ts";
 import type { Rows, Workspace } from "./workspace.ts";
 import { expireAnswers } from "./commands/kept_answers.ts";
-import { correctMisfits, migrate, takeOver } from "../deploys/deploy_record.ts";
+import { correctMisfits, keepSoleBuild, migrate, takeOver } from "../deploys/deploy_record.ts";
 import {
   actionsDue,
   finishActions,
@@ -95,6 +95,7 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
   [".migrate", { ...MAINTENANCE, run: migrate, usesSpareTime: true }],
   [".takeOver", { ...MAINTENANCE, run: takeOver, usesSpareTime: true }],
   [".misfits", { ...MAINTENANCE, run: correctMisfits }],
+  [".soleBuild", { ...MAINTENANCE, run: keepSoleBuild }],
   [".recurring", { ...MAINTENANCE, run: setRecurrences }],
   [".idempotency.expire", { ...MAINTENANCE, run: expireAnswers }],
 ]);

@@ -1,14 +1,14 @@
 // Maintenance is work on a machine's rows that the nodes propose by themselves, such as a migration's page. No client
 // sends it, and unlike a timer it has no row.
-import type { BuildRecord, KnownMisfit } from "../program.ts";
+import type { BuildRecord, KnownMisfit, Periods } from "../program.ts";
 import type { Invocation, MaintenanceCall } from "../../store/operations.ts";
-import type { Periods } from "../program.ts";
 import { callOf } from "./call.ts";
 
 type Maintenance =
   | readonly [name: ".migrate", version: number]
   | readonly [name: ".takeOver", successor: Readonly<{ version: number; build: BuildRecord }>]
   | readonly [name: ".misfits", found: readonly KnownMisfit[]]
+  | readonly [name: ".soleBuild", id: number]
   | readonly [name: ".recurring", periods: Periods]
   | readonly [name: ".idempotency.expire", none: null];
 

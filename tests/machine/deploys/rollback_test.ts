@@ -74,6 +74,19 @@ Deno.test("after a rollback, set keeps a later build's field among many old unkn
   assertEquals(cluster.ask('["get",0]'), { email: "0@x", state: "open", phone: "555" });
 });
 
+Deno.test("a restore keeps the record of the items that a later build has written", async () => {
+  const First = release("first");
+  const cluster = Shop.with(First);
+  await cluster.roll(release("next", { checks: { ...FIRST, state: oneOf("open", "paid") } }));
+  cluster.put(0, { state: "paid" });
+  await cluster.roll(First);
+  const backup = cluster.backUp();
+  cluster.putRows({ "_machine/": "restoring 00000000 1" });
+  cluster.run(3000);
+  cluster.load(backup);
+  assertEquals(cluster.ask('["get",0]'), "unavailable");
+});
+
 Deno.test("a revert is recognized by its source if the schemas' outlines do not show the change", async () => {
   const cluster = Shop.with(release("first", { buildId: "1" }));
   const sourceHash = sourceHashOf(cluster.Machine);

@@ -70,6 +70,13 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.node("C").state.dataVersion!.blocker, null);
   });
 
+  Deno.test(`a canary that was taken for a bundle runs no call once a majority has one build, ${mode}`, () => {
+    const cluster = started();
+    cluster.deploy(release("canary"), "A");
+    cluster.deploy(release("fix"), "BC");
+    assertEquals(runners(cluster), "fix");
+  });
+
   Deno.test(`builds with other schemas or IDs share no majority, but one serves if the old build is gone, ${mode}`, () => {
     for (const [first, second] of [[withField("a"), withField("b")], [{ buildId: "a" }, { buildId: "b" }]]) {
       const cluster = started();
