@@ -95,6 +95,8 @@ export class MachineRestore implements AsyncDisposable {
     this.beforeClosing?.();
     const sent = await this.#send([], this.#closedHeader(this.isPartial ? "restoring" : "comparing"));
     this.isClosed = sent.outcome !== "not_chosen";
+    // The first build of a new cluster writes the header when it takes over, which may be just now.
+    if (sent.outcome === "not_chosen" && sent.cause === "condition" && this.#stored === null) return this.close(added);
     if (sent.outcome !== "chosen") {
       throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
     }
