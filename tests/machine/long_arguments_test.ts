@@ -90,7 +90,7 @@ Deno.test("log entries never truncate an unknown command, a repair, a timer or a
   const cluster = new MachineCluster(Cutting);
   assertEquals(cluster.command("absent", LONG).code, "unknown_name");
   assertEquals(lastChosen(cluster), JSON.stringify(["absent", LONG]));
-  const repair = [".repair", { key: "_machine/notes/a", value: JSON.stringify(LONG) }];
+  const repair = [".repair", { key: "_machine/notes/a", value: JSON.stringify(LONG), expect: null }];
   cluster.command(...repair);
   assertEquals(lastChosen(cluster), JSON.stringify(repair));
   assertEquals(cluster.everywhere("note"), LONG);

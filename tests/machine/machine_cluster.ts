@@ -120,6 +120,11 @@ export class MachineCluster extends VirtualCluster {
     return this.write({ value: JSON.stringify(call) });
   }
 
+  /** Replaces an item, as an operator who has just read it would. */
+  repair(key: string, value: string): ProposedResult {
+    return this.command(".repair", { key, value, expect: this.nodes[0]!.state.store.rows.get(key)?.[1] ?? null });
+  }
+
   /** Returns the answer to a query, which must be the same on all nodes that are up. */
   everywhere(...call: unknown[]) {
     this.run(2500);

@@ -34,7 +34,7 @@ Deno.test("an idle cluster chooses no further entries after its migration", () =
 });
 
 const repair = (cluster: MachineCluster, id: string, order: object) =>
-  cluster.command(".repair", { key: `_machine/orders/${id}`, value: JSON.stringify(order) }).outcome;
+  cluster.repair(`_machine/orders/${id}`, JSON.stringify(order)).outcome;
 
 Deno.test("a version switch whose migration fails changes nothing, and continues after a repair", () => {
   const cluster = new MachineCluster(Euros);
@@ -46,6 +46,13 @@ Deno.test("a version switch whose migration fails changes nothing, and continues
   assertEquals([cluster.everywhere("cents"), cluster.everywhere("of", "bob"), cluster.everywhere("of", "ann")], [300, [
     0,
   ], []]);
+});
+
+Deno.test("a repair that stores an item is refused without the expected text", () => {
+  const cluster = new MachineCluster(Euros);
+  cluster.command("put", [0, "ann", 1]);
+  const { code, text } = cluster.command(".repair", { key: "_machine/orders/#a0", value: '{"email":"bob","euros":1}' });
+  assertEquals([code, text!.includes('"expect"')], ["argument", true]);
 });
 
 Deno.test("a repair during a migration is refused as final, so that clients do not retry it", () => {
@@ -83,7 +90,7 @@ Deno.test("a halted conversion serves the other items, and a timer that needs th
   deploy(cluster, mail2(each("texts", (text: string) => text === "8" ? undefined : `${text}!`)), ...NAMES);
   assert(cluster.logged("_machine/texts/#a8 has failed").length > 0);
   assertEquals([cluster.command("copy", 8).code, cluster.command("copy", 9).outcome], ["unavailable", "chosen"]);
-  assertEquals(cluster.command(".repair", { key: "_machine/texts/#b50", value: '"a"' }).outcome, "not_chosen");
+  assertEquals(cluster.repair("_machine/texts/#b50", '"a"').outcome, "not_chosen");
   assertEquals(cluster.command("copy", 8).text, "an item of texts cannot be migrated: see paxos status");
   cluster.command("later", [1, "copy", 8]);
   assertEquals(cluster.everywhere("text", 108), null);

@@ -27,7 +27,8 @@ function apply(machine: AnyMachine, call: SingleCall): void {
 }
 
 export function repair(machine: AnyMachine, key: string, item: unknown): void {
-  const value = JSON.stringify([".repair", { key, value: JSON.stringify(item) }]);
+  const expect = new Map(rowsOf(machine)).get(key) ?? null;
+  const value = JSON.stringify([".repair", { key, value: JSON.stringify(item), expect }]);
   apply(machine, { kind: "command", text: value, session: [0, "", 0] });
 }
 

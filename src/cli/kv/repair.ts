@@ -33,7 +33,7 @@ export function repairOf(key: string, given: Options, terminal: Terminal): (valu
   const expect = given["expect-none"] ? null : given.expect;
   return (value) => async (client, call) => {
     if (value instanceof Uint8Array) throw new UsageError("standard input is not UTF-8 text: an item must be JSON");
-    // If a migration has converted the item since it was read, the repair would store the old shape in the new version.
+    // The node would refuse this too, but cannot name the options.
     if (value !== null && expect === undefined) {
       throw new UsageError("--repair needs --expect with the text from kv get, or --expect-none for a new item");
     }

@@ -20,6 +20,10 @@ export function repair(keys: Keys, argument: unknown, _now: number, program: Pro
   // `program.repair` validates the key. It comes first, because the refusal below quotes the stored value, and must not
   // reveal a key that is no item.
   program.repair(keys, key, value);
+  // If a migration has converted the item since it was read, the repair would store the old shape in the new version.
+  if (value !== null && expect === undefined) {
+    throw invalidArgument('give the item\'s present text as "expect", or null if it is new');
+  }
   if (expect !== undefined && expect !== stored) throw new RefusalError(REFUSALS.otherValue(stored, expect));
   return { existed: stored !== null };
 }

@@ -86,7 +86,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.run(2000);
     assertEquals(cluster.stored("logins"), ["new"]);
     assertEquals(cluster.stored("cards").length, 10);
-    assertEquals(cluster.command(".repair", { key: "_machine/cards/#a7", value: '"title:comment"' }).outcome, "chosen");
+    assertEquals(cluster.repair("_machine/cards/#a7", '"title:comment"').outcome, "chosen");
     cluster.run(6000);
     assertEquals(cluster.everywhere("found", ["cards", "title"]), 10);
     assertEquals(cluster.everywhere("found", ["cards", "new"]), 1);

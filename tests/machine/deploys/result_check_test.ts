@@ -40,7 +40,7 @@ const MANY = Array.from({ length: 20 }, (_, id) => `user${id}`);
 const LARGE = "x".repeat(100_000);
 const owners = (cluster: DeployCluster, email: string): unknown => cluster.ask(JSON.stringify(["owners", email]));
 const repair = (cluster: DeployCluster, id: number, user: unknown) =>
-  cluster.command(".repair", { key: keyOf("users", id), value: JSON.stringify(user) });
+  cluster.repair(keyOf("users", id), JSON.stringify(user));
 
 /** Returns data without a record of its build, as release 0.9 has left it. */
 function oldRows(users: readonly unknown[]): Record<string, string> {

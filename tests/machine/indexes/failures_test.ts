@@ -35,7 +35,7 @@ function assertOnlyOneIndexFails(cluster: MachineCluster, name: string): void {
 }
 
 async function assertRepairHelps(cluster: MachineCluster): Promise<void> {
-  assertEquals(cluster.command(".repair", { key: BAD_KEY, value: '{"column":"todo"}' }).outcome, "chosen");
+  assertEquals(cluster.repair(BAD_KEY, '{"column":"todo"}').outcome, "chosen");
   cluster.run(2500);
   for (const name of NAMES) assertEquals(readAt(cluster, name, "count", "todo"), 5);
   await assertSeen(cluster, `${ALL_WELL}other_file`);
@@ -141,7 +141,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
     await assertSeen(cluster, "C ready, status fails: index_failed,newer_file", "negative");
     assertEquals(cluster.logged("has halted"), []);
-    callAt(cluster, "A", "command", ".repair", { key: "_machine/orders/#a0", value: '{"email":"ann","euros":1}' });
+    cluster.repair("_machine/orders/#a0", '{"email":"ann","euros":1}');
     assert(cluster.runUntil(() => cluster.node("A").state.dataVersion!.version === 2));
     assertEquals(readAt(cluster, "A", "of", "ann"), [0]);
   });
