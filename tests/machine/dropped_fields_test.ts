@@ -34,6 +34,9 @@ Deno.test("the fields that a schema ignores are found at any depth, and those th
     [z.object({ on: z.coerce.boolean() }).transform(({ on }) => on), { on: 1 }, []],
     [z.object({ id: z.string().default(() => crypto.randomUUID()) }), { note: "a" }, ["note"]],
     [z.union([z.object({ a: z.number(), b: z.string() }), z.object({ a: z.number() })]), { a: 1, b: 2 }, ["b"]],
+    [z.union([Line.extend({ b: z.string() }), Line.extend({ n: z.int().default(1) })]), { sku: "a", b: 2 }, ["b"]],
+    [z.object({ by: z.enum(["a", "b"]).catch("a") }).transform(({ by }) => ({ order: by })), { by: "a" }, []],
+    [z.object({ host: z.coerce.string() }).transform(({ host }) => new URL(`http://${host}`)), { host: "a" }, []],
     [z.object({}), JSON.parse('{"__proto__":1}'), ["__proto__"]],
   ];
   for (const [type, input, dropped] of cases) assertEquals(droppedBy(type, input), dropped, JSON.stringify(input));
@@ -47,6 +50,20 @@ Deno.test("thousands of unknown fields take few validations, and known ones take
   assert(count < 40, `${count} validations`);
   count = 0;
   assertEquals([droppedBy(sum, { total: 1 }), count], [[], 1]);
+});
+
+Deno.test("an unknown field is found in a long list whose elements are renamed", () => {
+  const lines = Array.from({ length: 200 }, () => ({ sku: "a", note: "" }));
+  const byName = z.object({ sku: z.unknown() }).transform(({ sku }) => ({ item: sku }));
+  const upperCase = (line: object) => Object.fromEntries(Object.entries(line).map(([k, v]) => [k.toUpperCase(), v]));
+  const byLoop = z.preprocess(upperCase, z.object({ SKU: z.string() }));
+  for (const Line of [byName, byLoop]) assertEquals(droppedBy(z.array(Line), lines).length, 200);
+});
+
+Deno.test("a transform that renames a field gets only the values that the caller has sent", () => {
+  const seen = new Set<unknown>();
+  const type = z.object({ name: z.unknown() }).transform(({ name }) => (seen.add(name), { title: name }));
+  assertEquals([droppedBy(type, { name: "a", note: "" }), [...seen]], [["note"], ["a"]]);
 });
 
 const Order = z.object({ id: z.int(), note: z.string().optional() });

@@ -79,6 +79,26 @@ Deno.test("a walk may read a field after it has replaced the item, but not repla
   assertThrows(() => converted(({ orders }) => orders.set(1, {})), Error, "would drop email");
 });
 
+Deno.test("a walk that moves an item may drop only the fields that it has read, unlike one that deletes it", () => {
+  const move = (convert: (order: Order) => unknown) =>
+    converted(walk("orders", ({ orders, addresses }, [id, order]: [number, Order]) => {
+      orders!.delete(id);
+      addresses!.set(id, convert(order));
+    }));
+  assertThrows(() => move(({ email, address, lines }) => ({ email, address, lines })), Error, "would drop euros:");
+  assertEquals(move(({ euros: _, ...rest }) => rest), undefined);
+  assertEquals(move(({ euros }) => euros), undefined);
+});
+
+Deno.test("a filter drops no field of the list's other elements", () => {
+  const order = { ...ORDER, lines: [{ sku: "tea", tax: 7, note: "" }, { sku: "jam", tax: 0 }] };
+  for (const stepOf of Object.values(STEPS)) {
+    const data = stepOf((order) => ({ ...order, lines: order.lines.filter(({ tax }) => tax === 0) }));
+    const shop = migrate(shopWith({ data, calls: {} }), { version: 1, items: { orders: [[1, order]] } });
+    assertEquals(collectionsOf(shop).orders.get(1), { ...ORDER, lines: [{ sku: "jam", tax: 0 }] });
+  }
+});
+
 Deno.test("drops allows the fields that it lists, and no others", () => {
   const convert = ({ email, address }: Order) => ({ email, city: address.city });
   const withDrops = (...drops: string[]) => converted(each("orders", convert, { drops }));

@@ -1,8 +1,9 @@
 // Finds the fields of a value that a schema ignores. Most libraries strip unknown fields, and the standard cannot
 // describe a schema. A field that the output lacks may also have been renamed by a transform, so the value is validated
-// again with that field spoilt: the schema ignores the field if that makes no difference.
+// again to see whether the schema reads that field by name. If in doubt, it is validated with that field spoilt: the
+// schema ignores the field if that makes no difference.
 import { isObjectPrototype } from "../../common/json.ts";
-import { type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
+import { type Path, type StandardSchema, validate, type Validation, valueAt } from "./schema.ts";
 
 export type Field = readonly (string | number)[];
 type Container = Record<PropertyKey, unknown>;
@@ -16,7 +17,48 @@ const MAX_NAME = 200;
  * must be as it was before the validation, since some schemas change it in place.
  */
 export function droppedFields(schema: StandardSchema, input: unknown, output: unknown): Path[] {
-  return ignoredFields(schema, input, output, missingFields(input, output));
+  let fields = missingFields(input, output);
+  if (fields.length === 0) return [];
+  const added = missingFields(output, input).filter((field) => isRecord(valueAt(input, parentOf(field))));
+  const doubtful: Field[] = [];
+  while (fields.length > 0) {
+    const { read } = usesByName(input, fields.concat(added), (copy) => validate(schema, copy));
+    // An object that has gained at most defaults has renamed nothing. Only a failed option of a union may have read it.
+    const renamedIn = new Set(added.filter((field) => !read.has(field)).map((field) => idOf(parentOf(field))));
+    const inner: Field[] = [];
+    for (const field of fields) {
+      const mayBeRenamed = renamedIn.has(idOf(parentOf(field))) || !isRecord(valueAt(output, parentOf(field)));
+      if (read.has(field) && mayBeRenamed) missingFields(valueAt(input, field), undefined, [...field], inner);
+      else doubtful.push(field);
+    }
+    fields = inner;
+  }
+  return ignoredFields(schema, input, output, doubtful);
+}
+
+/** Runs `use` on a copy of the input in which a spread or loop cannot see the fields. Returns what it did to them. */
+export function usesByName(
+  input: unknown,
+  fields: readonly Field[],
+  use: (copy: unknown) => unknown,
+): Readonly<Record<"read" | "deleted", ReadonlySet<Field>>> {
+  const read = new Set<Field>();
+  const copy = copyOf(input);
+  const holders = fields.map((field) => {
+    let part = valueAt(copy, field);
+    return Object.defineProperty(valueAt(copy, parentOf(field)) as object, field.at(-1)!, {
+      configurable: true,
+      enumerable: false,
+      get: () => (read.add(field), part),
+      set: (assigned) => (read.add(field), part = assigned),
+    });
+  });
+  try {
+    use(copy);
+  } catch {
+    // It needs a hidden field. `ignoredFields` finds out which.
+  }
+  return { read, deleted: new Set(fields.filter((field, at) => !Object.hasOwn(holders[at]!, field.at(-1)!))) };
 }
 
 /** Returns those of the `missing` fields, or parts of them, on which the output does not depend. */
@@ -59,7 +101,7 @@ export function missingFields(
 function probe(schema: StandardSchema, input: unknown, fields: readonly Field[]): Validation {
   const copy = copyOf(input);
   for (const field of fields) {
-    const parent = valueAt(copy, field.slice(0, -1)) as Container;
+    const parent = valueAt(copy, parentOf(field)) as Container;
     // A schema may ask only whether the value is truthy.
     parent[field.at(-1)!] = parent[field.at(-1)!] ? NaN : Symbol();
   }
@@ -75,9 +117,16 @@ function narrow(input: unknown, fields: Field[], issues: NonNullable<Validation[
   const named = new Set(issues.map(({ path = [] }) => idOf(path)));
   const isUsed = (field: Field) => fields.length === 1 || named.has(idOf(field));
   const used = fields.filter(isUsed);
-  if (used.length === 0) return [fields.slice(0, fields.length >> 1), fields.slice(fields.length >> 1)];
+  if (used.length === 0) return halvesOf(fields);
   const inner = used.flatMap((field) => missingFields(valueAt(input, field), undefined, [...field]));
   return [fields.filter((field) => !isUsed(field)), inner];
+}
+
+/** Keeps a field of all elements of a list together, or a long list would use up the probes. */
+function halvesOf(fields: Field[]): Field[][] {
+  const byName = Map.groupBy(fields, (field) => field.at(-1));
+  const parts = byName.size > 1 ? [...byName.values()] : fields.map((field) => [field]);
+  return [parts.slice(0, parts.length >> 1).flat(), parts.slice(parts.length >> 1).flat()];
 }
 
 /**
@@ -114,8 +163,12 @@ function isPlain(value: unknown): value is Container {
   return Array.isArray(value) || isObjectPrototype(Object.getPrototypeOf(value) ?? Object.prototype);
 }
 
-export function valueAt(root: unknown, field: Field): unknown {
-  return field.reduce((value, name) => (value as Container)[name], root);
+function parentOf(field: Field): Field {
+  return field.slice(0, -1);
+}
+
+function isRecord(value: unknown): boolean {
+  return isPlain(value) && !Array.isArray(value);
 }
 
 /** Identifies a field. Names are cut off, or a long one with many fields inside it would take quadratic time. */

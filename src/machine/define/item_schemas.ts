@@ -5,7 +5,7 @@ import { attempt } from "../../common/error_text.ts";
 import { fromJson, isObjectPrototype } from "../../common/json.ts";
 import { decodeKey } from "./key_encoding.ts";
 import type { Misfit } from "./misfits.ts";
-import { formatPath, type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
+import { formatPath, type Path, type StandardSchema, validate, type Validation, valueAt } from "./schema.ts";
 
 export type ItemSchemas = Readonly<Record<"key" | "value", StandardSchema | undefined>>;
 
@@ -113,13 +113,4 @@ function fieldOf(path: Path): string {
 
 function isContainer(value: unknown): value is Record<PropertyKey, unknown> {
   return typeof value === "object" && value !== null;
-}
-
-function valueAt(root: unknown, path: Path): unknown {
-  let value = root;
-  for (const segment of path) {
-    const key = typeof segment === "object" ? segment.key : segment;
-    value = isContainer(value) && Object.hasOwn(value, key) ? value[key] : undefined;
-  }
-  return value;
 }

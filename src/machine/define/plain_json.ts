@@ -4,9 +4,14 @@ import { machineFailure } from "../../store/refusals.ts";
 
 /** Encodes an item. */
 export function toJson(value: unknown): string {
+  return JSON.stringify(checkedItem(value));
+}
+
+/** Returns the value, unless it cannot be an item. */
+export function checkedItem(value: unknown): unknown {
   const part = value === undefined ? "undefined" : findNonJson(value);
   if (part !== null) throw machineFailure(`a collection cannot store ${part}: use only plain JSON`);
-  return JSON.stringify(value);
+  return value;
 }
 
 /** Returns the value, unless JSON would alter it. `subject` begins the error's text. */

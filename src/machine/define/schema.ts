@@ -48,3 +48,13 @@ export function formatPath(path: Path): string {
   }).join("").replace(/^\./, "");
   return text.length <= MAX_PATH ? text : `${text.slice(0, MAX_PATH / 2)}...${text.slice(-MAX_PATH / 2)}`;
 }
+
+/** Returns `undefined` if the value has no such part. */
+export function valueAt(root: unknown, path: Path): unknown {
+  let value = root;
+  for (const segment of path) {
+    const key = typeof segment === "object" ? segment.key : segment;
+    value = typeof value === "object" && value !== null && Object.hasOwn(value, key) ? Object(value)[key] : undefined;
+  }
+  return value;
+}

@@ -9,7 +9,7 @@ import { fromJson } from "../../common/json.ts";
 import { policiesOf, type RetryPolicy } from "../actions/declaration.ts";
 import type { StandardSchema } from "../define/schema.ts";
 import { schemaOf } from "../define/with_schema.ts";
-import { checkDrops, convertArgument } from "./lost_fields.ts";
+import { checkDrops, convertChecked } from "./lost_fields.ts";
 
 type Definition = KeyedDefinition<Schema, object, object>;
 
@@ -40,7 +40,7 @@ function convertPart(conversions: readonly CallConversion[], part: "argument" | 
       return checkedJson(`the converted ${part}`, result, part === "answer" ? part : "value");
     };
     // An old caller never had the fields that the conversion of an answer leaves out.
-    const converted = part === "answer" ? run(value) : convertArgument(value, run, drops);
+    const converted = part === "answer" ? run(value) : convertChecked(value, run, drops);
     if (converted !== undefined) return fromJson(JSON.stringify(converted));
     if ((value ?? null) === null) return undefined;
     throw machineFailure(`the conversion of an ${part} has returned nothing: return the ${part}, or null`);

@@ -2,8 +2,8 @@
 // nothing more. A field is lost if the result lacks it, the conversion has not read it, and `drops` does not list it.
 import { fromJson } from "../../common/json.ts";
 import { failureQuoting } from "../../store/refusals.ts";
-import { type Field, idOf, ignoredFields, missingFields, valueAt } from "../define/dropped_fields.ts";
-import { formatPath } from "../define/schema.ts";
+import { copyOf, type Field, idOf, ignoredFields, missingFields, usesByName } from "../define/dropped_fields.ts";
+import { formatPath, valueAt } from "../define/schema.ts";
 
 /** Maximum number of lost fields that an error names. */
 const MAX_NAMED = 3;
@@ -11,38 +11,47 @@ const MAX_NAMED = 3;
 /** The `code` of the error for a lost field. */
 const LOST_FIELD = "lost_field";
 
+/** A field or element of a watched value. */
+type Watched = { holder: object; name: string | number; parent: Watched | undefined; isUsed: boolean };
+
 /** Records which fields of a value the machine's code has read, assigned or deleted. */
 export class NamedFields {
-  readonly #used = new Set<string>();
-  readonly #watched: (readonly [holder: object, name: string, id: string])[] = [];
+  readonly #watched: Watched[] = [];
 
-  /**
-   * Turns the fields of parsed JSON into accessors, and returns it. A spread or a loop does not see the `hidden` ones,
-   * which so count only if they are read by name.
-   */
-  watch<Value>(value: Value, hidden?: ReadonlySet<string>, parent = ""): Value {
+  /** Whether the code has used every field, as by storing a spread of the value. */
+  get areAllUsed(): boolean {
+    return this.#watched.length > 0 && this.#watched.every(({ isUsed }) => isUsed);
+  }
+
+  /** Returns a copy of parsed JSON whose fields are accessors. */
+  watch<Value>(value: Value, parent?: Watched): Value {
     if (typeof value !== "object" || value === null) return value;
     if (Array.isArray(value)) {
-      value.forEach((part, position) => this.watch(part, hidden, parent + idOf([position])));
-      return value;
+      return value.map((part, name) => this.watch(part, { holder: value, name, parent, isUsed: true })) as Value;
     }
-    for (const [name, initial] of Object.entries(value)) {
-      const id = parent + idOf([name]);
-      let part = this.watch(initial, hidden, id);
-      this.#watched.push([value, name, id]);
-      Object.defineProperty(value, name, {
-        enumerable: !hidden?.has(id),
-        get: () => (this.#used.add(id), part),
-        set: (assigned) => (this.#used.add(id), part = assigned),
+    const holder = {};
+    for (const name of Object.keys(value)) {
+      const field = { holder, name, parent, isUsed: false };
+      let part = this.watch(Object(value)[name], field);
+      this.#watched.push(field);
+      Object.defineProperty(holder, name, {
+        enumerable: true,
+        configurable: true,
+        get: () => (field.isUsed = true, part),
+        set: (assigned) => (field.isUsed = true, part = assigned),
       });
     }
-    return value;
+    return holder as Value;
   }
 
   /** Returns those `missing` fields of `old`, or parts of them, that are not named. Call it once the code has run. */
   unnamed(old: unknown, missing: readonly Field[]): Field[] {
-    for (const [holder, name, id] of this.#watched) if (!Object.hasOwn(holder, name)) this.#used.add(id);
-    const isNamed = (field: Field): boolean => typeof field.at(-1) === "number" || this.#used.has(idOf(field));
+    const pathOf = ({ parent, name }: Watched): Field => parent ? [...pathOf(parent), name] : [name];
+    const used = new Set(
+      this.#watched.filter(({ holder, name, isUsed }) => isUsed || !Object.hasOwn(holder, name))
+        .map((field) => idOf(pathOf(field))),
+    );
+    const isNamed = (field: Field): boolean => typeof field.at(-1) === "number" || used.has(idOf(field));
     const unnamedIn = (field: Field): Field[] => {
       if (!isNamed(field)) return [field];
       const inner = missingFields(valueAt(old, field), undefined, [...field]);
@@ -60,14 +69,30 @@ function namesOf(field: Field): string[] {
 
 /** An entry of `drops` covers the fields inside it too, and `*` is any name. */
 function isListed(field: Field, drops: readonly string[]): boolean {
+  if (drops.length === 0) return false;
   const names = namesOf(field);
   return drops.some((listed) => listed.split(".").every((name, depth) => name === "*" || name === names[depth]));
 }
 
 /** Leaves out the elements that were removed from a list, which are no fields. */
 function missingIn(old: unknown, converted: unknown): Field[] {
-  return missingFields(old, converted)
-    .filter((field) => typeof field.at(-1) === "string" || !Array.isArray(valueAt(converted, field.slice(0, -1))));
+  const filtered = new Map<unknown, boolean>();
+  return missingFields(old, converted).filter((field) =>
+    !field.some((name, depth) => {
+      if (typeof name === "string") return false;
+      const [before, after] = [old, converted].map((value) => valueAt(value, field.slice(0, depth)));
+      if (!Array.isArray(after)) return false;
+      if (!filtered.has(before)) filtered.set(before, isFiltered(before as unknown[], after));
+      return depth === field.length - 1 || filtered.get(before);
+    })
+  );
+}
+
+/** The elements of a filtered list have moved up, so they cannot be compared by position. */
+function isFiltered(before: readonly unknown[], after: readonly unknown[]): boolean {
+  if (after.length >= before.length) return false;
+  const texts = new Set(before.map((element) => JSON.stringify(element)));
+  return after.every((element) => texts.has(JSON.stringify(element)));
 }
 
 function refuse(lost: readonly Field[], advice: string): void {
@@ -77,48 +102,37 @@ function refuse(lost: readonly Field[], advice: string): void {
   throw Object.assign(error, { code: LOST_FIELD });
 }
 
-/** Throws if a pure conversion has lost a field in making `result` of `text`. `convert` returns JSON too. */
-export function checkConversion(
-  text: string,
-  result: string,
-  convert: (old: unknown) => string,
-  drops: readonly string[] = [],
-): void {
-  if (!/^[{[]/.test(text) || result.includes(text)) return;
-  const old = fromJson(text);
-  const converted = fromJson(result);
-  const missing = missingIn(old, converted).filter((field) => !isListed(field, drops));
-  if (missing.length === 0) return;
-  const named = new NamedFields();
-  try {
-    convert(named.watch(fromJson(text), new Set(missing.map(idOf))));
-  } catch {
-    // The conversion needs a hidden field. `ignoredFields` finds out which.
-  }
-  // A field that was not read by name may still have reached the result, through a spread or a loop.
-  const validate = (value: unknown): object => ({ value: fromJson(convert(value)) });
-  const lost = ignoredFields({ "~standard": { version: 1, validate } }, old, converted, named.unnamed(old, missing));
-  refuse(lost.filter((field) => !isListed(field, drops)), "list it in the option drops");
-}
-
-/** Converts the argument of a call, which may be `undefined`. Throws if that loses a field. */
-export function convertArgument(
-  argument: unknown,
+/** Runs a pure conversion of JSON, and throws if that loses a field. `convert` must check that it returns JSON. */
+export function convertChecked(
+  old: unknown,
   convert: (old: unknown) => unknown,
-  drops?: readonly string[],
+  drops: readonly string[] = [],
 ): unknown {
-  const text = JSON.stringify(argument ?? null);
-  const converted = convert(argument);
-  if (converted !== undefined) {
-    checkConversion(text, JSON.stringify(converted), (old) => JSON.stringify(convert(old)), drops);
-  }
+  const converted = convert(copyOf(old));
+  if (converted === undefined) return converted;
+  const missing = missingIn(old, converted).filter((field) => !isListed(field, drops));
+  if (missing.length === 0) return converted;
+  const { read, deleted } = usesByName(old, missing, convert);
+  const doubtful = missing.filter((field) => !read.has(field) && !deleted.has(field));
+  const objects = missing.filter((field) => read.has(field) && typeof valueAt(old, field) === "object");
+  if (doubtful.length + objects.length === 0) return converted;
+  const named = new NamedFields();
+  if (objects.length > 0) JSON.stringify(convert(named.watch(old)));
+  // A field that was not read by name may still have reached the result, through a spread or a loop.
+  const schema = { "~standard": { version: 1, validate: (value: unknown) => ({ value: convert(value) }) } } as const;
+  const lost = ignoredFields(schema, old, converted, doubtful.concat(named.unnamed(old, objects)));
+  refuse(lost.filter((field) => !isListed(field, drops)), "list it in the option drops");
   return converted;
 }
 
-/** Throws if a step that cannot be run again, such as a `walk`, has replaced an item by one that has lost a field. */
-export function refuseLostFields(before: string, after: string, named: NamedFields): void {
+/**
+ * Throws if a step that cannot be run again, such as a `walk`, has replaced an item by one that has lost a field.
+ * `after` is `null` if the item has moved.
+ */
+export function refuseLostFields(before: string, after: string | null, named: NamedFields): void {
+  if (named.areAllUsed) return;
   const old = fromJson(before);
-  const lost = named.unnamed(old, missingIn(old, fromJson(after)));
+  const lost = named.unnamed(old, missingIn(old, after && fromJson(after)));
   refuse(lost, "take it out by name, as in const { FIELD: _, ...rest } = item");
 }
 

@@ -4,7 +4,7 @@ import { type Call, synchronous } from "../define/calls.ts";
 import { checkedJson } from "../define/plain_json.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "../migrations/call_conversions.ts";
 import type { DeployRecord, Item, Keys, PlannedStep, UnlistedCall } from "../program.ts";
-import { convertArgument } from "../migrations/lost_fields.ts";
+import { convertChecked } from "../migrations/lost_fields.ts";
 import { changeIn } from "../migrations/call_changes.ts";
 import { parseLayout, RECORDED_VERSIONS, versionIn } from "../deploys/layout.ts";
 import type { DeclaredModel, DeclaredStep } from "../migrations/data_model.ts";
@@ -46,7 +46,7 @@ export function changesOlderTimers(
 export function convertedBy({ run, drops }: DeclaredStep, argument: unknown): unknown {
   const convert = (old: unknown): unknown =>
     checkedJson("the converted argument", synchronous("its function", run(old), "migration"));
-  const converted = convertArgument(argument, convert, drops);
+  const converted = convertChecked(argument, convert, drops);
   if (converted !== undefined || argument === undefined) return converted;
   throw new Error("the conversion has returned nothing: return the new argument");
 }

@@ -72,10 +72,10 @@ Deno.test("an absent argument or answer stays absent, unless a conversion suppli
 
 Deno.test("each conversion gets JSON, as it would from a caller of its version", () => {
   const cluster = clusterWith({
-    2: { "commands.echo": { argument: (ms: number) => new Date(ms) } },
-    3: { "commands.echo": { argument: (date: string) => date.slice(0, 4) } },
+    2: { "commands.echo": { argument: (ms: number) => ({ ms, zone: undefined }) } },
+    3: { "commands.echo": { argument: (time: object) => Object.entries(time).join() } },
   });
-  assertEquals(cluster.do('["echo",0]@1'), "1970");
+  assertEquals(cluster.do('["echo",0]@1'), "ms,0");
 });
 
 const MISTAKES = {
