@@ -48,6 +48,8 @@ export interface Keys {
   openIndex(index: IndexFunction, mayBePartial?: boolean): IndexReader | IndexOutage;
   /** For a migration: what the node's own checks say about the items with this prefix, unless the call has set one. */
   verdictOn(prefix: string): Verdict;
+  /** What the call has written so far. */
+  readonly writes: readonly (readonly [key: string, value: string | null])[];
   /** Set if the store would take another small row. */
   readonly hasSpace: boolean;
   /** Only a query has one. */
@@ -181,8 +183,8 @@ export interface CallHistory {
     version: number,
     run: (call: string, unlisted: readonly UnlistedCall[][]) => string | undefined,
   ): string | undefined;
-  /** Describes the calls of this version that seem to use what a later one converts without listing them. */
-  suspicions(version: number): string[];
+  /** Names the calls of this version that seem to use what a later one converts without listing them. */
+  suspicion(version: number): string | undefined;
   /** Returns whether the build can run a timer once these steps have finished. */
   canRunTimer(value: string, deploy: DeployRecord, steps: readonly PlannedStep[]): boolean;
   /** Returns whether a timer that is assumed to have this version would run differently if it were in fact older. */

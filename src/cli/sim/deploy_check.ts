@@ -51,7 +51,7 @@ export class DeployCheck {
 
   /** This also covers queries, which `sample` does not make. */
   #unlistedCall(): Diagnosis | null {
-    const [text] = programOf(this.createMachine())!.calls.suspicions(this.#deployed.version);
+    const text = programOf(this.createMachine())!.calls.suspicion(this.#deployed.version);
     return text === undefined ? null : { what: text, why: UNLISTED_RULE };
   }
 

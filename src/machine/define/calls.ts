@@ -85,11 +85,11 @@ export class Handlers {
     stateAt: (position: number) => unknown,
     command: SingleCall,
     place: CommandPlace,
-    timers: Timers,
+    given: { readonly timers: Timers },
   ): string | undefined {
     const { calls, isList } = parseCommands(command.text, this.names.commands);
     if (this.#commands[calls[0]![0]]!.length <= 1) refuseMisplacedKey(calls[0]!, command);
-    const context = Object.assign(momentAt(place), { timers });
+    const context = Object.assign(momentAt(place), given);
     const results: unknown[] = [];
     for (const [name, argument] of calls) {
       const result = synchronous(name, this.#commands[name]!(stateAt(results.length), argument, context));

@@ -16,6 +16,7 @@ import { ConvertingItems } from "../migrations/converting_items.ts";
 import { type DeclaredCollection, declaredCollections } from "./declaration.ts";
 import type { Schema } from "./collection_types.ts";
 import type { KeyedDefinition } from "./option_types.ts";
+import { EchoedFields } from "./echoed_fields.ts";
 import { Items } from "./items.ts";
 import { checkNameOf, checkSchemas, recordFields, RollbackGuard } from "./item_checks.ts";
 import { misfitError } from "./misfits.ts";
@@ -23,6 +24,9 @@ import { misfitsOf } from "./item_schemas.ts";
 import { CallConversions } from "../migrations/call_conversions.ts";
 import { isLostField } from "../migrations/lost_fields.ts";
 import { describeThrown } from "../run/machine_errors.ts";
+
+/** A status should fit in a datagram. */
+const MAX_NAMED = 30;
 
 /** What a call needs to open a collection. `indexes` has the function of each declared index. */
 type Prepared = Readonly<{ declared: DeclaredCollection; indexes: IndexFunction[]; check: WriteCheck | undefined }>;
@@ -105,6 +109,21 @@ export class Catalog {
   #converts(version: number, collection: string): boolean {
     const steps = this.model.steps.filter((step) => step.version === version && step.kind !== "eachTimer");
     return isClosedBy(steps, collection) || steps.some(({ target }) => target === collection);
+  }
+
+  /** Call this after `open`, which has read the record. */
+  get echoedFields(): EchoedFields | undefined {
+    return EchoedFields.for(this.#cached.layout.deploy?.build);
+  }
+
+  /** Names all calls of this version that will probably be refused, because a later one does not list them. */
+  suspicion(version: number): string | undefined {
+    const suspects = (["commands", "queries"] as const).flatMap((table) =>
+      this.calls.names[table].flatMap((name) => this.calls.unlisted(table, name, version))
+        .map((unlisted) => ({ name: unlisted.name, text: this.suspicionOf(table, unlisted) }))
+    ).filter(({ text }) => text !== undefined);
+    const others = [...new Set(suspects.map(({ name }) => name))].slice(1, MAX_NAMED);
+    return suspects[0] && suspects[0].text + (others.length === 0 ? "" : `; likewise for ${others.join(", ")}`);
   }
 
   /**

@@ -5,6 +5,7 @@ import { isRecurrenceKey, periodsOf } from "../timers/recurrences.ts";
 import { tryParse } from "../../common/json.ts";
 import { Contents } from "../../store/rows/contents.ts";
 import { declaredActions } from "../actions/conversions.ts";
+import { ECHOED } from "./echoed_fields.ts";
 import { Handlers } from "./calls.ts";
 import { unchangedSince } from "../migrations/call_changes.ts";
 import { Page } from "../migrations/page.ts";
@@ -44,11 +45,7 @@ export function createProgram(catalog: Catalog): Program {
       unchangedSince: (...call) => unchangedSince(calls.changes, ...call),
       changedIn: (table, name) => calls.changedIn(table, name),
       convert: calls.convert,
-      suspicions: (version) =>
-        (["commands", "queries"] as const).flatMap((table) =>
-          calls.names[table].flatMap((name) => calls.unlisted(table, name, version))
-            .flatMap((unlisted) => catalog.suspicionOf(table, unlisted) ?? [])
-        ),
+      suspicion: (version) => catalog.suspicion(version),
       canRunTimer: (value, deploy, steps) => {
         const name = new TimerCall(calls, deploy, tryParse(value)).nameAfter(steps);
         return name !== null && calls.isCurrent("commands", name);
@@ -97,7 +94,11 @@ export function createProgram(catalog: Catalog): Program {
       const first = unlisted ? catalog.open(keys, unlisted, "unavailable") : catalog.open(keys, keys.unlisted?.[0]);
       const collectionsAt = (position: number): object =>
         position === 0 || keys.unlisted === undefined ? first : catalog.open(keys, keys.unlisted[position]);
-      return handlers.command(collectionsAt, command, place, timersOf(keys, catalog, names.commands, place));
+      const timers = timersOf(keys, catalog, names.commands, place);
+      const echoed = catalog.echoedFields;
+      const result = handlers.command(collectionsAt, command, place, { timers, ...(echoed && { [ECHOED]: echoed }) });
+      echoed?.check(keys);
+      return result;
     },
     query: (keys, key, place, taker) => handlers.query(catalog.open(keys, keys.unlisted?.[0]), key, place, taker),
     inspect(saved) {

@@ -1,7 +1,11 @@
 // Checks the arguments of commands and queries.
 import { RefusalError } from "../../store/refusals.ts";
 import { copyOf, droppedFields } from "./dropped_fields.ts";
+import { ECHOED, type EchoedFields } from "./echoed_fields.ts";
 import { formatPath, isSchema, type Path, type StandardSchema, validate, type Validation } from "./schema.ts";
+
+/** Each such field is looked for in all writes. */
+const MAX_ECHOED = 100;
 
 const PARAMETERS: unique symbol = Symbol.for("paxos.parameters") as never;
 const SCHEMA: unique symbol = Symbol.for("paxos.schema") as never;
@@ -18,7 +22,7 @@ export function withSchema<Input, Output, State, Rest extends unknown[], Result>
     throw new Error("withSchema needs a Standard Schema of version 1, such as one of Zod or Valibot, and a function");
   }
   function validated(this: unknown, state: State, argument: Input, ...rest: Rest): Result {
-    return run.call(this, state, parse(schema, argument) as Output, ...rest);
+    return run.call(this, state, parse(schema, argument, Object(rest[0])[ECHOED]) as Output, ...rest);
   }
   // Nodes compare the source text of their commands.
   const toString = () => `withSchema(${run})`;
@@ -44,12 +48,14 @@ export function validateArgument(schema: StandardSchema, argument: unknown): Val
   return omitted === null || omitted.issues ? { issues, unknownFields: [] } : { ...omitted, unknownFields: [] };
 }
 
-function parse(schema: StandardSchema, argument: unknown): unknown {
-  const { value, issues, unknownFields: [unknown] } = validateArgument(schema, argument);
-  if (unknown !== undefined) {
-    const text = `invalid argument at ${formatPath(unknown)}: the schema has no such field, and would drop it: ` +
-      "correct its name, leave it out, or add it to the schema";
-    throw new RefusalError({ code: "argument", text, isUnknownField: true });
+function parse(schema: StandardSchema, argument: unknown, echoed: EchoedFields | undefined): unknown {
+  const { value, issues, unknownFields } = validateArgument(schema, argument);
+  for (const path of unknownFields) {
+    const text = `invalid argument at ${formatPath(path)}: the schema has no such field, and would drop it: ` +
+      "correct its name, leave it out, or deploy a build whose schema has it";
+    const refusal = new RefusalError({ code: "argument", text, isUnknownField: true });
+    if (echoed === undefined || unknownFields.length > MAX_ECHOED) throw refusal;
+    echoed.excuse(String(path.at(-1)), path.reduce((part, name) => Object(part)[name as string], argument), refusal);
   }
   if (!issues) return value;
   const { message = "the schema gave no reason", path = [] } = issues[0] ?? {};

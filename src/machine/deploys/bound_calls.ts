@@ -1,3 +1,5 @@
+import { markOf, RefusalError } from "../../store/refusals.ts";
+import { refusalOf } from "../run/machine_errors.ts";
 import type { Workspace } from "../run/workspace.ts";
 import type { Program } from "../program.ts";
 import type { Call } from "../run/call.ts";
@@ -23,6 +25,14 @@ export function runBound(
   if (current <= version) return run(unbound);
   return calls.convert(kind === "query" ? "queries" : "commands", unbound, version, (converted, unlisted) => {
     keys.unlisted = unlisted;
-    return run(converted);
+    try {
+      return run(converted);
+    } catch (error) {
+      // The caller's argument may well be right for its own version.
+      const { name, version: later } = unlisted.flat()[0] ?? {};
+      if (name === undefined || markOf(error).code !== "argument") throw error;
+      const advice = `if version ${later} has changed the argument of ${name}, convert it in that version's calls`;
+      throw new RefusalError({ code: "argument", text: `${advice}; otherwise: ${refusalOf(error).text}` });
+    }
   });
 }

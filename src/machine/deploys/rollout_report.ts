@@ -140,7 +140,7 @@ function failureOf(
 function otherRemedy(error: string): string {
   const key = /migration (?:\d+|of (\S+)) has failed/.exec(error)?.[1];
   if (key === undefined) return "";
-  if (!key.startsWith(ALL_TIMERS)) return ", or run `paxos kv put|del --repair KEY`";
+  if (!key.startsWith(ALL_TIMERS)) return ", or run `paxos kv put|del --repair KEY --expect OLD`";
   return `, or run \`paxos machine cancel ${key.split("/").at(-1)}\``;
 }
 

@@ -40,7 +40,7 @@ export class UnboundCalls {
   /** Reports before a version takes effect which old calls it will probably refuse. */
   get #unlistedFindings(): FindingReport<FindingCode>[] {
     const { program, dataVersion: { version, isEmpty } } = this.node.state;
-    const [text] = isEmpty ? [] : program.calls.suspicions(version);
+    const text = isEmpty ? undefined : program.calls.suspicion(version);
     const next = "do that before the version takes effect, or its old callers will be refused";
     return text === undefined ? [] : [{ code: "unlisted_calls", text, next }];
   }

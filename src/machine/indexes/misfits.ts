@@ -29,7 +29,7 @@ export function describeObjection({ summary, example }: Objection): string {
   return example === undefined ? summary : `${summary} (${example.slice(0, MAX_EXAMPLE_LENGTH).toWellFormed()})`;
 }
 
-const REPAIR = "with a command or `paxos kv put|del --repair KEY`";
+const REPAIR = "with a command or `paxos kv put|del --repair KEY --expect OLD`";
 
 /** Leaves out the collections that a step such as `walk` has yet to give their new shape. */
 export function misfitsIn(tasks: readonly DerivedIndex[]): Misfits[] {
@@ -57,11 +57,11 @@ function blameConversion({ convertedBy: version }: DerivedIndex, found: Misfits)
 }
 
 const FOR_REJECTED = "if a field was renamed or has changed, add a version whose data converts the items; if it is " +
-  `new, you can instead make it optional; if you have removed an allowed value, allow it again, or change the items ${REPAIR}`;
+  `new, you can instead make it optional; if the schema has become stricter, relax it, or change the items ${REPAIR}`;
 const FOR_UNKNOWN = "if the field was renamed, add a version whose data converts the items; to remove it, add one " +
   "that drops it; otherwise declare it in the schema";
 const FOR_WAITING = "if the argument has changed, add a version that converts it in calls: { NAME: { argument } }, " +
-  "or correct that version; if a field is new, you can instead make it optional";
+  'or give the call "same" there if it has not; if a field is new, you can instead make it optional';
 
 function schemaMisfits({ definition: { name }, misfits }: DerivedIndex): Misfits[] {
   const isWaiting = name.startsWith(".");

@@ -65,7 +65,8 @@ export class MachineReports {
     const { node, parts: { background, rollout } } = this;
     const troubles = [
       ...rolloutTroubles(node, rollout, awaited),
-      ...rollout.indexes.troubles(rollout.builds.hasServingPeer || awaited.length > 0),
+      // An index usually fails on an item only because that does not fit.
+      ...rollout.trial.objection ? [] : rollout.indexes.troubles(rollout.builds.hasServingPeer || awaited.length > 0),
       ...trialTroubles(node, rollout.trial),
     ];
     return { ...machineReport(node, rollout), timers: timerReport(node, background.waiting), troubles };

@@ -1,7 +1,7 @@
 // A former build takes over whatever a later one has stored, and harms none of it.
 import { withKeptFields } from "../../../src/machine/define/kept_fields.ts";
 import { outlineOf } from "../../../src/machine/define/schema_outline.ts";
-import { collection, type StandardSchema } from "../../../src/machine/machine.ts";
+import { collection, machine, type StandardSchema, withSchema } from "../../../src/machine/machine.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { NAMES, sourceHashOf } from "../machine_cluster.ts";
 import { assertSeen, observe } from "../operator_view.ts";
@@ -32,6 +32,24 @@ for (const how of ["the same files", "a revert"]) {
     await assertSeen(cluster, "BC ready, status fails: unfit_file", "phone is not in the schema");
   });
 }
+
+Deno.test("after a rollback, a caller can save an item that it has read, but cannot change a later field", async () => {
+  const crm = <Person>(Person: StandardSchema<Person>) =>
+    machine({
+      name: "crm",
+      collections: { people: collection({ value: Person as StandardSchema<object> }) },
+      commands: { save: withSchema(Person as StandardSchema<object>, ({ people }, person) => people.set("a", person)) },
+    });
+  const First = crm(object({ name: text }));
+  const cluster = Shop.with(First, undefined, 0);
+  const save = (person: object) => cluster.do(JSON.stringify(["save", person]));
+  await cluster.roll(crm(object({ name: text, phone: optionalPart(number) })));
+  save({ name: "Ann", phone: 55 });
+  await cluster.roll(First);
+  assertEquals(save({ name: "Anne", phone: 55 }), null);
+  assertEquals([save({ name: "A", phone: 5 }), save({ name: "A", fax: 55 })], ["argument", "argument"]);
+  assertEquals(cluster.stored("people"), [{ name: "Anne", phone: 55 }]);
+});
 
 Deno.test("after a rollback, only the calls that read an item with a later build's value fail", async () => {
   const First = release("first");
