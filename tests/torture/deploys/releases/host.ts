@@ -26,11 +26,11 @@ const methods = {
     running = { app, node, stopping: new AbortController(), workers: [] };
     methods.work("confirm");
   },
-  async stop(): Promise<void> {
+  async stopWorkers(): Promise<void> {
     running.stopping.abort();
     await Promise.all(running.workers);
-    await running.node.stop();
   },
+  stop: () => running.node.stop(),
   work(action: App.ActionName): void {
     running.workers.push(
       service().work(action, (id, note) => print({ action, id, note }), running.stopping.signal),

@@ -48,8 +48,12 @@ export class Hosts {
     this.builds.set(name, build);
   }
 
-  async stop(name: string): Promise<void> {
-    if (this.builds.delete(name)) await this.ask(name, "stop");
+  /** The workers stop first, because they need a quorum to report their results. */
+  async stop(names: readonly string[]): Promise<void> {
+    const running = names.filter((name) => this.builds.delete(name));
+    for (const method of ["stopWorkers", "stop"] as const) {
+      await Promise.all(running.map((name) => this.ask(name, method)));
+    }
   }
 
   ask<Method extends keyof Methods>(

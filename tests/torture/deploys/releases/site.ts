@@ -40,7 +40,7 @@ export class Site implements AsyncDisposable {
 
   async stop(names: readonly string[]): Promise<void> {
     await this.traffic.leave(names);
-    await Promise.all(names.map((name) => this.hosts.stop(name)));
+    await this.hosts.stop(names);
   }
 
   /** Restarts these hosts together, and waits until each is ready or says why it is not. */
