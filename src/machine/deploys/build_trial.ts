@@ -8,7 +8,6 @@ import type { MachineNode } from "../run/runtime_node.ts";
 import { formerBuilds, isFormer, isNewMisfit, isRecorded, listMisfits } from "./build_record.ts";
 import { dueWork } from "./data_version.ts";
 import { hasEmptyCollection, lostCollections } from "./lost_collections.ts";
-import type { MemberBuilds } from "./member_builds.ts";
 import { objectionTo, objectionToLoss } from "./objections.ts";
 
 /** @internal */
@@ -18,7 +17,7 @@ export class BuildTrial {
   /** The misfits that this node has last seen in the record, or has asked to put there. */
   #reported: string | undefined;
 
-  constructor(private readonly node: MachineNode, private readonly builds: MemberBuilds) {}
+  constructor(private readonly node: MachineNode) {}
 
   get #record(): BuildRecord | undefined {
     return this.node.state.dataVersion.layout.deploy?.build;
@@ -92,7 +91,7 @@ export class BuildTrial {
   /** Call this whenever the state or a heartbeat has changed. */
   review(): void {
     const { hasVote, instanceNumber, peers, membership: { heartbeats } } = this.node;
-    this.#hasCaughtUp ||= hasVote && !this.builds.isUninformed && !this.isChecking && !this.hasBacklog &&
+    this.#hasCaughtUp ||= hasVote && !this.isChecking && !this.hasBacklog &&
       this.#reachesQuorum &&
       peers.every((peer) => (heartbeats.of(peer)?.progress?.instanceNumber ?? 0) <= instanceNumber);
   }

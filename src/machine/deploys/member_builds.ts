@@ -121,7 +121,7 @@ export class MemberBuilds {
     const { build, program, dataVersion: { version, isEmpty } } = this.node.state;
     const record = this.#record;
     const isServed = this.ofOwnVersion.values().some(({ id }) => isRecorded(record, id));
-    return !isServed && !this.hasStepsAhead && !isFormer(record, build) &&
+    return !isServed && !this.isUninformed && !this.hasStepsAhead && !isFormer(record, build) &&
       (isEmpty || version === program.model.version);
   }
 

@@ -50,7 +50,7 @@ export class Rollout {
     this.indexes = new IndexHealth(node);
     this.builds = new MemberBuilds(node);
     this.failures = new MigrationFailures(node);
-    this.trial = new BuildTrial(node, this.builds);
+    this.trial = new BuildTrial(node);
     node.state.data.isUnfit = () => this.trial.objection !== null;
   }
 

@@ -38,6 +38,16 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(runners(cluster), "new");
   });
 
+  Deno.test(`a majority takes over without waiting for the first heartbeat of a host that is down, ${mode}`, () => {
+    const cluster = started();
+    const Next = release("new");
+    cluster.crash("C");
+    cluster.deploy(Next, "A");
+    cluster.reboot(["B"]);
+    cluster.run(2000);
+    assertEquals(cluster.node("B").state.dataVersion!.blocker, null);
+  });
+
   Deno.test(`a canary that is cut off from the others does not take over, ${mode}`, () => {
     const cluster = started();
     cluster.deploy(release("canary"), "A");
