@@ -1,12 +1,20 @@
 // A real client with bound calls, through the deploys of a virtual cluster.
 import { CallError, PaxosClient } from "../../../src/client/client.ts";
+import { machine } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
 import { DeployCluster } from "../../machine/deploys/deploy_cluster.ts";
-import { StrictWallet2, Wallet1, Wallet2, Wallet3 } from "../../machine/deploys/wallets.ts";
+import { StrictWallet2, Wallet1, Wallet2, WALLET_3 } from "../../machine/deploys/wallets.ts";
 import { MODES, NAMES } from "../../machine/machine_cluster.ts";
 import { VirtualClient } from "../../network/virtual_client.ts";
 import { settled } from "../outcomes.ts";
 import type { ClusterOptions } from "../../support/virtual_cluster.ts";
+
+const inCents = WALLET_3.versions![2]!;
+/** Version 2 converts items, so a later caller would wait for it, except in a call that it lists as the same. */
+const Wallet3 = machine({
+  ...WALLET_3,
+  versions: { ...WALLET_3.versions, 2: { ...inCents, calls: { ...inCents.calls, visit: "same" } } },
+});
 
 interface Scene {
   readonly client: PaxosClient;
