@@ -261,6 +261,6 @@ function invocationOf({ session, value, timer, token, idempotencyKey, batch }: O
     return timer === MAINTENANCE_KEY ? { kind: "maintenance", text } : { kind: "timer", key: timer, text };
   }
   const caller = { session, ...(token !== undefined && { token }) };
-  if (batch !== undefined) return { kind: "batch", series: "old", commands: batch, ...caller };
+  if (batch !== undefined) return { kind: "batch", commands: batch, ...caller };
   return { kind: "command", text, ...caller, ...(idempotencyKey !== undefined && { idempotencyKey }) };
 }

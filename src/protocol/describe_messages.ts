@@ -126,7 +126,7 @@ function describeProposal(update: ClientUpdate, write: typeof describeWrite): st
   if (quota !== undefined) return describeItem({ kind: "quota", session, bytes: quota }, write);
   if (steps !== undefined) return describeItem({ kind: "transaction", session, steps }, write);
   if (batch === undefined) return `request to set ${describeItem({ ...update, kind: "put", key }, write)}`;
-  return `request to run a ${describeItem({ kind: "batch", session, series: "", commands: batch }, write)}`;
+  return `request to run a ${describeItem({ kind: "batch", session, commands: batch }, write)}`;
 }
 
 /** In a simulation, only a state machine gets values that look like commands. */

@@ -48,6 +48,8 @@ export interface OpenedResult extends Result<"opened"> {
   readonly session: readonly [openedAt: number, id: string];
   /** Whether the node is out of touch with a quorum. It may be so far behind that the session has already expired. */
   readonly stale?: boolean;
+  /** Set by a node that is in touch with a quorum, and accepts the field `after` of `propose`. */
+  readonly takesAfter?: boolean;
 }
 
 /** Answers `propose`. "Not chosen" is final. "Unknown" means that the update may still be chosen. */

@@ -81,6 +81,8 @@ export interface Rejection {
   readonly kind: "rejection";
   /** The session of the update. */
   readonly session: SessionTag;
+  /** The predecessor of the update. Unless that is complete, the client is told `out_of_order` instead. */
+  readonly after?: EarlierUpdate;
   /** What the client is told. */
   readonly refusal: Refusal;
 }
@@ -156,8 +158,6 @@ export interface BatchCall {
   readonly session: SessionTag;
   /** The update that it must not overtake. */
   readonly after?: EarlierUpdate;
-  /** Once a proposer has cut a batch short, it runs no further batch of the same series. */
-  readonly series: string;
   /** The commands, in order. */
   readonly commands: readonly BatchCommand[];
   /** The HTTP token to which their time is charged. */

@@ -1,22 +1,15 @@
 // Keeps a client's updates in the order of their calls (C22 in safety.md). An update names the one before it, and is
 // refused unless that one is complete. The client then sends it again, so a refusal costs only time.
 import { tryParse } from "../common/json.ts";
-import type { EarlierUpdate, Invocation, Operation, Outcome } from "./operations.ts";
-import type { RefusalCode } from "./refusals.ts";
+import type { EarlierUpdate, Invocation, Operation, Outcome, Rejection } from "./operations.ts";
+import type { Refusal, RefusalCode } from "./refusals.ts";
 
-/** The refusals that arise only once an update has had its turn, and after which its client does not send it again. */
-const FINAL_CODES: readonly RefusalCode[] = [
-  "step",
-  "mismatch",
-  "machine",
-  "machine_failed",
-  "argument",
-  "key_reused",
-  "key_answered",
-];
+/** The client repeats an update after the first two. The last comes before the check of its own predecessor. */
+const INCOMPLETE: readonly RefusalCode[] = ["out_of_order", "unavailable", "sessions_full"];
 
-export function isFinalCode(code: RefusalCode): boolean {
-  return FINAL_CODES.includes(code);
+/** A rejection keeps the predecessor, or the update's successors could pass that. */
+export function rejectionOf({ session, after }: Pick<Rejection, "session" | "after">, refusal: Refusal): Rejection {
+  return { kind: "rejection", session, ...(after && { after }), refusal };
 }
 
 export function predecessorOf(item: Operation | Invocation): EarlierUpdate | undefined {
@@ -26,7 +19,7 @@ export function predecessorOf(item: Operation | Invocation): EarlierUpdate | und
 
 /** Returns whether this outcome of a predecessor lets its successor take effect. A batch must have run to its end. */
 export function isComplete({ commands }: EarlierUpdate, outcome: Outcome | null): boolean {
-  if (outcome?.kind === "refused") return commands === undefined && isFinalCode(outcome.code);
+  if (outcome?.kind === "refused") return commands === undefined && !INCOMPLETE.includes(outcome.code);
   if (outcome?.kind !== "applied") return false;
   // A faulty client may name any session, whose result need not be that of a batch.
   return commands === undefined || Object(tryParse(outcome.result ?? "")).length === commands;

@@ -89,6 +89,6 @@ export function withSessions(answer: Script): Script {
   return (request) => {
     if (request.operation !== "open") return answer(request);
     if (!opened.includes(request.requestId)) opened.push(request.requestId);
-    return { result: "opened", session: [3, `s${opened.indexOf(request.requestId) + 1}`] };
+    return { result: "opened", session: [3, `s${opened.indexOf(request.requestId) + 1}`], takesAfter: true };
   };
 }

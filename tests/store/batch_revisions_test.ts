@@ -22,7 +22,7 @@ class Replica {
   /** Returns the commit of a batch whose commands have made these writes. */
   batch(...parts: Write[][]): Commit {
     const session = [0, `s${this.#sessions++}`, 1] as const;
-    const call: BatchCall = { kind: "batch", session, series: "s", commands: parts.map(() => ['["write"]']) };
+    const call: BatchCall = { kind: "batch", session, commands: parts.map(() => ['["write"]']) };
     const output = new BatchOutput(call);
     for (const writes of parts) assert(output.add({ writes }, 0));
     return new Commits(this.state.data!, this.state.quota, 5).add(call, output.combine());

@@ -27,19 +27,30 @@ type CommandJob = Job<Command, ProposeOutcome>;
 
 /**
  * The commands of one connection. One that is `unavailable` while others can run steps aside into a second lane, so
- * that it does not stall a shared connection. Later commands of the same name follow it there.
+ * that it does not stall a shared connection. Later commands of the same name follow it there. Once that lane moves
+ * again, all commands wait for it to drain, or a steady stream would keep it open for ever.
  */
 export class CommandLane {
   /** Why the commands wait, if the last one that a node has answered was `unavailable`. */
   refusal: ProposeOutcome | undefined;
   /** The names that have stepped aside, each with its last turn and its refusal. It is also the second lane. */
   readonly waiting = new Map<string, { readonly turn: Turn; readonly refusal: ProposeOutcome }>();
+  /** Whether the second lane is open, and its last command has not been `unavailable`. */
+  isDraining = false;
+
+  /** Returns why a command of this name cannot be sent from the first lane now. */
+  refusalOf(name: string): ProposeOutcome | undefined {
+    return (this.isDraining ? this.waiting.values().next().value : this.waiting.get(name))?.refusal;
+  }
 
   /** Exchanges the turn of a command for one in the second lane. */
   stepAside(order: CallOrder, name: string, old: Turn, refusal: ProposeOutcome): Turn {
     const turn = order.take([this.waiting])!;
     this.waiting.set(name, { turn, refusal });
-    turn.closed.push(() => this.waiting.get(name)?.turn === turn && this.waiting.delete(name));
+    turn.closed.push(() => {
+      if (this.waiting.get(name)?.turn === turn) this.waiting.delete(name);
+      this.isDraining &&= this.waiting.size > 0;
+    });
     old.end();
     return turn;
   }
@@ -55,18 +66,17 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
     const { router, router: { order } } = this;
     // A command that a stopping node refuses must not hold up those that are still queued.
     const first = given ?? (router.refuses(options) ? null : order.take([lane]));
-    if (first !== null) first.detour = () => lane.waiting.get(name)?.refusal;
+    if (first !== null) first.detour = () => lane.refusalOf(name);
     let turn = first;
     let refusals = 0;
     try {
       return await retryValue(router, text, options, async (write, options) => {
         const outcome = await proposeUpdate(router, write, options, turn);
-        if (outcome.outcome !== "not_chosen" || outcome.code !== "unavailable") {
-          if (outcome === NOT_ITS_TURN) return lane.refusal ?? outcome;
-          lane.refusal = undefined;
-          return outcome;
-        }
-        lane.refusal = outcome;
+        if (outcome === NOT_ITS_TURN) return lane.refusal ?? outcome;
+        const mustWait = outcome.outcome === "not_chosen" && outcome.code === "unavailable";
+        lane.refusal = mustWait ? outcome : undefined;
+        if (turn !== first) lane.isDraining = !mustWait;
+        if (!mustWait || lane.isDraining) return outcome;
         // One refusal does not show that others can run: the machine may have reopened just after it.
         const canOthersRun = !outcome.stopsAll && ++refusals > 1;
         if (turn !== null && turn === first && (canOthersRun || lane.waiting.size > 0)) {
@@ -95,7 +105,7 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
   protected async sendBatch(jobs: readonly CommandJob[], timeoutMs: number): Promise<void> {
     const calls = jobs.map(({ call }) => call);
     const turn = this.router.order.take([...new Set(calls.map(({ lane }) => lane))]);
-    if (turn !== null) turn.detour = () => calls.map(({ lane, name }) => lane.waiting.get(name)?.refusal).find(Boolean);
+    if (turn !== null) turn.detour = () => calls.map(({ lane, name }) => lane.refusalOf(name)).find(Boolean);
     try {
       const untilMs = performance.now() + timeoutMs;
       const write = { value: batchCommand(crypto.randomUUID().slice(0, 8)), batch: calls.map(commandOf) };

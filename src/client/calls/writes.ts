@@ -151,7 +151,7 @@ export async function proposeUpdate(
 /** Sends an update under a new tag. It takes a slot only after its predecessor, so a long lane lets others pass. */
 async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
   const { write, write: { steps, batch }, options, turn, epoch, largeBytes, timeoutMs, untilMs } = job;
-  const { sessions, tracker } = router;
+  const { order, sessions, tracker } = router;
   const { nodes = router.nodes.candidates() } = job;
   let acquiredAtMs = performance.now();
   if (!sessions.tryAcquire()) {
@@ -169,7 +169,7 @@ async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
     );
     return outcome.outcome === "unknown" ? { ...outcome, reason: router.withAuthFailure(outcome.reason) } : outcome;
   };
-  let session = sessions.next(acquiredAtMs);
+  let session = order.shouldAskAgain(turn, acquiredAtMs) ? null : sessions.next(acquiredAtMs);
   let isReusable = false;
   let mayBeApplied = false;
   let isChosen = false;
@@ -180,14 +180,15 @@ async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
       const open = { operation: "open", ...(isRenewal(steps) && { renews: true }) } as const;
       const opened = await router.ask(nodes, open, untilMs, judgeOpened);
       if (opened === null) return router.isStopping ? await notSent(router) : withoutDecision(null);
-      const { value: tag, allRefused } = opened;
+      const { value, kind, allRefused } = opened;
       // Unless all nodes have refused, report `busy`, because a node that has not answered may accept a retry.
-      if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
-      session = [...tag, 1];
+      if ("outcome" in value) return allRefused || value.denied ? value : { ...value, cause: "busy" };
+      if (kind === "final") order.takesAfter = value.takesAfter === true;
+      session = [...value.session, 1];
     }
     const mayBeRedirected = largeBytes > 0 && nodes[0] !== router.lastWriter &&
       nodes[0] !== router.exchange.local?.name;
-    const order = mayBeRedirected ? await masterFirst(router, nodes, untilMs) : nodes;
+    const asked = mayBeRedirected ? await masterFirst(router, nodes, untilMs) : nodes;
     while (turn !== null && (turn.ahead === "preparing" || sessions.abandoned.size > 0)) {
       const waiting = sessions.abandoned.size > 0 ? closeAbandoned(router) : turn.waitWhile("preparing", untilMs);
       const failure = await within(untilMs - performance.now(), Promise.resolve(waiting).then((why) => why ?? true));
@@ -211,7 +212,7 @@ async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
       ...(after && { after }),
     } as const;
     mayBeApplied = true;
-    const asking = router.ask(order, request, untilMs, judgeProposed, { largeBytes });
+    const asking = router.ask(asked, request, untilMs, judgeProposed, { largeBytes });
     turn?.report(batch === undefined ? { session } : { session, commands: batch.length }, after);
     const answer = await asking;
     const outcome = answer?.kind === "final" ? answer.value : withoutDecision(answer);

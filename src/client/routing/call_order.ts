@@ -2,12 +2,18 @@
 //
 // A write takes a turn when it is called, behind the open turns of its lanes: its keys, or its connection. It need not
 // wait for the outcome of the write before it, because its request names that one, and the nodes enforce the order.
-// If they refuse it for that, it is sent again once its predecessor has been.
+// If they refuse it for that, it is sent again once its predecessor has been. A write that cannot name its predecessor
+// waits until that has ended.
 import { InFlightMap } from "../../common/in_flight_map.ts";
 import type { EarlierUpdate } from "../../store/operations.ts";
 import type { Step } from "../../store/steps.ts";
 import { within } from "../../system/platform/within.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
+
+/** Minimum interval between the sessions that are opened only to learn whether requests may name a predecessor. */
+const ASK_AGAIN_MS = 1000;
+/** Each write is compared with every open prefix. Beyond this many, a deletion takes the place of one of all keys. */
+const MAX_PREFIXES = 256;
 
 /** A key, or an object that stands for a connection. */
 type Lane = string | object;
@@ -31,7 +37,7 @@ export class Turn {
   #hasEnded = false;
   #wake: (() => void) | undefined;
 
-  constructor(readonly lanes: readonly Lane[] = []) {}
+  constructor(private readonly order: CallOrder, readonly lanes: readonly Lane[] = []) {}
 
   follow(earlier: Turn | undefined): void {
     if (earlier === undefined || earlier === this) return;
@@ -41,7 +47,7 @@ export class Turn {
 
   /** Returns a new turn just before this one, for a part of this write. */
   insertBefore(): Turn {
-    const part = new Turn();
+    const part = new Turn(this.order);
     for (const earlier of this.#earlier) {
       earlier.#later.delete(this);
       part.follow(earlier);
@@ -51,11 +57,15 @@ export class Turn {
     return part;
   }
 
+  get isFollowed(): boolean {
+    return this.#later.size > 0;
+  }
+
   /** `first` if nothing is before this write; otherwise the progress of the attempt that it can follow. */
   get ahead(): Progress | "first" {
     if (this.#earlier.size === 0) return "first";
     // A request can name only one predecessor.
-    if (this.#earlier.size > 1 || this.detour?.() !== undefined) return "idle";
+    if (this.#earlier.size > 1 || !this.order.takesAfter || this.detour?.() !== undefined) return "idle";
     const earlier = this.#earlier.values().next().value!;
     return earlier.isStalled || earlier.#progress === this.#lastNamed ? "idle" : earlier.#progress;
   }
@@ -100,23 +110,31 @@ export class Turn {
 export class CallOrder {
   /** Unset for a client that acts for many callers, or that orders its requests itself. */
   isEnabled = true;
+  /** Whether a request may name a predecessor. A node that does not know the field would drop the whole datagram. */
+  takesAfter = false;
+  #askedAtMs = -Infinity;
   /** The last open turn of each lane, and of each deleted prefix. */
   readonly #last = new InFlightMap<Lane, Turn>();
   readonly #lastOfPrefix = new Map<string, Turn>();
 
+  /** Returns whether to open a session for this write, because others wait for it, and the nodes may have changed. */
+  shouldAskAgain(turn: Turn | null, nowMs: number): boolean {
+    if (this.takesAfter || !turn?.isFollowed || nowMs < this.#askedAtMs + ASK_AGAIN_MS) return false;
+    this.#askedAtMs = nowMs;
+    return true;
+  }
+
   /** The caller must `end` the turn. */
   take(lanes: readonly Lane[], prefixes: readonly string[] = []): Turn | null {
     if (!this.isEnabled || lanes.length + prefixes.length === 0) return null;
-    const turn = new Turn(lanes);
+    const turn = new Turn(this, lanes);
     turn.closed.push(this.#forget);
     for (const [prefix, earlier] of this.#lastOfPrefix) {
-      const overlaps = prefixes.some((own) => own.startsWith(prefix) || prefix.startsWith(own));
-      if (overlaps || hasKeyIn(prefix, lanes)) turn.follow(earlier);
+      const isInside = (lane: Lane): boolean => isKeyIn(prefix, lane);
+      if (lanes.some(isInside) || prefixes.some(isInside)) turn.follow(earlier);
     }
-    for (const prefix of prefixes) {
-      for (const earlier of new Set(this.#last.values())) if (hasKeyIn(prefix, earlier.lanes)) turn.follow(earlier);
-      this.#lastOfPrefix.set(prefix, turn);
-    }
+    const hasTooMany = prefixes.length > 0 && this.#lastOfPrefix.size >= MAX_PREFIXES;
+    for (const prefix of hasTooMany ? [""] : prefixes) this.#takeOver(prefix, turn);
     for (const lane of lanes) {
       turn.follow(this.#last.get(lane));
       this.#last.set(lane, turn);
@@ -136,12 +154,29 @@ export class CallOrder {
     return this.take(keys, prefixes);
   }
 
+  /** Puts a turn behind all that is open under a prefix. Later writes there need then follow only that turn. */
+  #takeOver(prefix: string, turn: Turn): void {
+    for (const [inner, earlier] of this.#lastOfPrefix) {
+      if (!inner.startsWith(prefix)) continue;
+      turn.follow(earlier);
+      this.#lastOfPrefix.delete(inner);
+    }
+    for (const earlier of new Set(this.#last.values())) {
+      for (const lane of earlier.lanes) {
+        if (!isKeyIn(prefix, lane)) continue;
+        turn.follow(this.#last.get(lane));
+        this.#last.delete(lane);
+      }
+    }
+    this.#lastOfPrefix.set(prefix, turn);
+  }
+
   readonly #forget = (turn: Turn): void => {
     for (const lane of turn.lanes) if (this.#last.get(lane) === turn) this.#last.delete(lane);
     for (const [prefix, last] of this.#lastOfPrefix) if (last === turn) this.#lastOfPrefix.delete(prefix);
   };
 }
 
-function hasKeyIn(prefix: string, lanes: readonly Lane[]): boolean {
-  return lanes.some((lane) => typeof lane === "string" && lane.startsWith(prefix));
+function isKeyIn(prefix: string, lane: Lane): boolean {
+  return typeof lane === "string" && lane.startsWith(prefix);
 }

@@ -164,9 +164,9 @@ export function judgeValueAtLeast(response: ClientResponse): Verdict<GetOutcome>
  * Returns the session, or the reason why none was opened. A stale node's session is the last resort, because it may
  * have expired.
  */
-export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | NotChosen> {
+export function judgeOpened(response: ClientResponse): Verdict<OpenedResult | NotChosen> {
   return response.result === "opened"
-    ? { kind: response.stale ? "inconclusive" : "final", value: response.session }
+    ? { kind: response.stale ? "inconclusive" : "final", value: response }
     : { kind: "refusal", value: notChosen(response) };
 }
 

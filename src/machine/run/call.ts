@@ -31,17 +31,9 @@ export function isQuery(key: string): boolean {
  */
 type CallKind = "command" | "timer" | "maintenance" | "query" | "migration" | "index";
 
-/**
- * Returns the `value` of an update with a `batch`. Once a proposer has cut a batch short, it runs no further batch of
- * the same `series`.
- */
-export function batchCommand(series: string): string {
-  return `[".batch","${series}"]`;
-}
-
-/** The inverse of `batchCommand`; `undefined` for any other value. */
-export function seriesOf(value: string | null): string | undefined {
-  return /^\["\.batch","(\w{1,16})"\]$/.exec(value ?? "")?.[1];
+/** Returns the `value` of an update with a `batch`. Nodes of 0.9 need a new `id` once they have cut a batch short. */
+export function batchCommand(id: string): string {
+  return `[".batch","${id}"]`;
 }
 
 /**

@@ -1,5 +1,5 @@
 // Converts what a client proposes into an `Update`. Nothing behind this file sees the client's form.
-import { batchCommand, isCommand, seriesOf } from "../../machine/run/call.ts";
+import { batchCommand, isCommand } from "../../machine/run/call.ts";
 import type { ClientUpdate, RefusedResult } from "../../protocol/requests.ts";
 import { LEASED_RESERVE_BYTES, RESERVED_KEYS, stepsTooLarge, tooLarge } from "../../store/limits.ts";
 import type { Policy, Update } from "../../store/operations.ts";
@@ -8,7 +8,8 @@ import { usesReserve } from "../../store/rows/row.ts";
 import { updateBytes } from "../../store/sizes.ts";
 import { NO_BATCHES } from "./replies.ts";
 
-const BAD_BATCH = `a batch has the value ${batchCommand("SERIES")}, a session, and no other field`;
+const BAD_BATCH = `a batch has the value ${batchCommand("ANY_ID")}, a session, and no other field`;
+const BATCH_VALUE = /^\["\.batch","\w{1,16}"\]$/;
 
 /** A full store must block no lock and no election. */
 export const LOCK_POLICY: Policy = { reserveBytes: LEASED_RESERVE_BYTES, reserveKeys: RESERVED_KEYS };
@@ -18,10 +19,9 @@ export function updateOf(given: ClientUpdate, hasMachine: boolean, token?: strin
   const { session, key = "", value, expect, expectInstance, steps, quota, restores, idempotencyKey, batch } = given;
   if (idempotencyKey !== undefined && !isCommand(given)) return invalid("only a command can have an idempotency key");
   if (batch !== undefined) {
-    const series = seriesOf(value);
-    if (series === undefined || Object.keys(given).length !== 3) return invalid(BAD_BATCH);
+    if (!BATCH_VALUE.test(value ?? "") || Object.keys(given).length !== 3) return invalid(BAD_BATCH);
     if (!hasMachine) return { result: "refused", cause: "unsupported", reason: NO_BATCHES };
-    return { kind: "batch", session, series, commands: batch, ...(token !== undefined && { token }) };
+    return { kind: "batch", session, commands: batch, ...(token !== undefined && { token }) };
   }
   if (quota !== undefined) {
     return steps?.length

@@ -51,8 +51,8 @@ export class Writes {
       recordExhausted(node, exhausted);
       return refuse(node, requester, "busy", exhausted === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
     }
-    const id = randomId(node.env);
-    respond(node, requester, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
+    const session = [node.instanceNumber, randomId(node.env)] as const;
+    respond(node, requester, { result: "opened", session, ...(isStale ? { stale: true } : { takesAfter: true }) });
   }
 
   get #queueFullReason(): string {

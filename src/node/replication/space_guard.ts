@@ -1,5 +1,6 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Selection } from "../../machine/run/machine_runtime.ts";
+import { rejectionOf } from "../../store/predecessors.ts";
 import { isInvocation, stepsOf, type Update } from "../../store/operations.ts";
 import type { Refusal } from "../../store/refusals.ts";
 import { COMMAND_RESERVE_BYTES, MAX_MACHINE_RESULT_BYTES } from "../../store/limits.ts";
@@ -167,7 +168,7 @@ export class SpaceGuard {
       const low = this.lowResourcesFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
       const isSmall = bytes === 0 && wholeWeight <= SMALL_WEIGHT && !addsKeys;
       const fits = low.length === 0 || (isSmall && (weight <= SLIGHT_GROWTH || this.#fitsReserve(added + weight)));
-      if (!fits) return { kind: "rejection", session: update.session, refusal: refusalFor(low) };
+      if (!fits) return rejectionOf(update, refusalFor(low));
       added += Math.max(weight, 0);
       saved += bytes;
       return update;

@@ -125,7 +125,7 @@ export const clientResponse: Shape<ClientResponse> = unionOf<
   "result",
   response,
   {
-    opened: [{ session: tuple([whole(), text(16)]) }, { stale: flag }],
+    opened: [{ session: tuple([whole(), text(16)]) }, { stale: flag, takesAfter: flag }],
     proposed: [{
       outcome: oneOf("chosen", "not_chosen", "unknown"),
       instanceNumber: maybeWhole,

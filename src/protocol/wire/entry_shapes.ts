@@ -69,14 +69,14 @@ const WRITES: Kinds<Update & Operation> = {
 };
 const CALLS: Kinds<Update & Invocation> = {
   command: [{ session, text: text() }, { token: name, idempotencyKey, after }],
-  batch: [{ session, series: text(16, 1), commands: batchCommands }, { token: name, after }],
+  batch: [{ session, commands: batchCommands }, { token: name, after }],
 };
 const call = kinds<Invocation>({ ...CALLS, timer: [{ key, text: text() }], maintenance: [{ text: text() }] });
 
 export const update: Shape<Update> = kinds<Update>({ ...WRITES, ...CALLS });
 export const operations: Shape<readonly Operation[]> = listOf(kinds<Operation>({
   ...WRITES,
-  rejection: [{ session, refusal }],
+  rejection: [{ session, refusal }, { after }],
   commit: [{ writes: listOf(tuple([text(), orNull(text())])), call }, {
     session,
     result: text(),

@@ -1,5 +1,4 @@
 // Checks what is proposed and chosen: valid values, one value for each proposal, one effect for each write.
-import { batchCommand } from "../../machine/run/call.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
 import { footprintOf } from "../../node/replication/conflicts.ts";
@@ -15,10 +14,10 @@ import { getOrInsert } from "../world/get_or_insert.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
 
-/** Returns the `value` of the client's update behind an operation; `null` if there is none. */
+/** Returns the `value` or `batch` of the client's update behind an operation; `null` if there is none. */
 function valueOf(operation: Operation): string | null {
   const item = operation.kind === "commit" ? operation.call : operation;
-  if (item.kind === "batch") return batchCommand(item.series);
+  if (item.kind === "batch") return String(item.commands);
   return item.kind === "put" ? item.value : item.kind === "command" ? item.text : null;
 }
 
@@ -33,7 +32,9 @@ export class ValidityChecker implements Checker {
   }
 
   requested(request: ClientRequest): void {
-    if (request.operation === "propose" && request.update.value !== null) this.proposed(request.update.value);
+    if (request.operation !== "propose") return;
+    const { batch, value } = request.update;
+    if (value !== null) this.proposed(String(batch ?? value));
   }
 
   announced({ name }: Witness, effect: Effect): Violation | null {

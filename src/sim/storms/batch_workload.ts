@@ -56,8 +56,7 @@ export class BatchWorkload {
     );
     if (valueBytes(batch) > MAX_BATCH_BYTES) return false;
     const requestId = ID_PREFIX + ++this.#requests;
-    // A few batches share a series, so that some follow one that was cut.
-    const value = batchCommand(String(this.#requests >> 3));
+    const value = batchCommand(String(this.#requests));
     const update = { value, batch, session: [node.instanceNumber, `b${this.#requests}`, 1] as const };
     // The last batch may be on its way, cut short, or lost.
     const order = this.#lastBatch && this.#requests % 3 === 0 && { after: this.#lastBatch };

@@ -1,6 +1,7 @@
 // A client's commands, and its writes to one key, take effect in the order of their calls (C22 in safety.md).
 import { assert, assertEquals, assertRejects } from "../../assert.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
+import { CallOrder } from "../../../src/client/routing/call_order.ts";
 import { routerOf } from "../../../src/client/routing/router.ts";
 import { runNode } from "../../../src/embed/run_node.ts";
 import type { ClientResult } from "../../../src/protocol/requests.ts";
@@ -80,6 +81,32 @@ systemTest("the deletion of a prefix keeps its place among the writes under it",
   assertEquals([Object(deletion).deletedCount, entries.map(({ key }: { key: string }) => key)], [2, ["p/c"]]);
 });
 
+Deno.test("a burst of deletions of prefixes takes linear work, and keeps each behind the write under it", () => {
+  const order = new CallOrder();
+  let comparisons = 0;
+  const { startsWith } = String.prototype;
+  String.prototype.startsWith = function (text) {
+    comparisons++;
+    return startsWith.call(this, text);
+  };
+  const takeBoth = (n: number) => [order.take([`${n}/key`])!, order.take([], [`${n}/`])!] as const;
+  let pairs;
+  try {
+    pairs = range(3000).map(takeBoth);
+  } finally {
+    String.prototype.startsWith = startsWith;
+  }
+  assert(comparisons < 3000 * 1000, `${comparisons} comparisons`);
+  const again = order.take(["7/key"])!;
+  for (const [n, [write, deletion]] of pairs.entries()) {
+    assertEquals([write.ahead, deletion.ahead], ["first", "idle"]);
+    if (n <= 7) assertEquals(again.ahead, "idle");
+    write.end();
+    deletion.end();
+  }
+  assertEquals(again.ahead, "first");
+});
+
 systemTest("writes to one key share instances, and a long queue of them does not hold up other keys", async () => {
   await using node = await runNode({ temporary: true });
   const { kv } = node.client;
@@ -90,6 +117,63 @@ systemTest("writes to one key share instances, and a long queue of them does not
   assertEquals(revisions, revisions.toSorted((a, b) => a - b));
   assert(other < revisions[200], "the other key has waited");
   assert(new Set(written.map(({ instanceNumber }) => instanceNumber)).size < 400, "the writes went one by one");
+});
+
+systemTest("writes to one key that a full store refuses share instances too", async () => {
+  await using node = await runNode({ temporary: true });
+  const { client, client: { kv } } = node;
+  await client.setQuota(20_000);
+  for (const length of [4000, 500]) {
+    for (let n = 0; (await kv.put(`${length}/${n}`, "x".repeat(length))).outcome === "chosen";) n++;
+  }
+  const outcomes = await Promise.all(range(100).map(() => kv.put("hot", "x".repeat(600), { timeoutMs: 60_000 })));
+  const refusals = outcomes.map((outcome) => Object(outcome));
+  assertEquals(new Set(refusals.map(({ cause }) => cause)), new Set(["no_room"]));
+  assert(new Set(refusals.map(({ instanceNumber }) => instanceNumber)).size < 50, "the writes went one by one");
+});
+
+systemTest("a write does not pass an earlier one by following one that the proposer has rejected", async () => {
+  await using node = await runNode({ machine: Journal, temporary: true });
+  const { exchange } = routerOf(node.client);
+  const { instanceNumber } = Object(await node.client.kv.put("key", ""));
+  const tagOf = (id: string) => [instanceNumber, id, 1] as const;
+  const propose = async (key: string, id: string, earlierId: string) => {
+    const update = { value: null, steps: [{ op: "set", key, value: id }], session: tagOf(id) } as const;
+    const request = { operation: "propose", update, after: { session: tagOf(earlierId) }, timeoutMs: 30_000 } as const;
+    return Object(await exchange.ask("A", request, 30_000)).outcome;
+  };
+  await propose("_machine/lines/a", "rejected", "lost");
+  assertEquals(await propose("key", "last", "rejected"), "not_chosen");
+});
+
+systemTest("a client names predecessors only to nodes that accept them, and notices their upgrade", async () => {
+  let isUpgraded = false;
+  let sessions = 0;
+  const written: number[] = [];
+  using network = new VirtualNetwork({
+    A(request) {
+      const session = [3, `s${sessions++}`] as const;
+      if (request.operation === "open") return { result: "opened", session, ...(isUpgraded && { takesAfter: true }) };
+      // As in release 0.9, an unknown field makes the whole datagram invalid.
+      if (request.operation !== "propose" || ("after" in request && !isUpgraded)) return null;
+      written.push(Number(request.update.value));
+      return CHOSEN;
+    },
+  });
+  network.answerMs = 10;
+  await network.run((async () => {
+    using client = await network.client();
+    const burstMs = async (): Promise<number> => {
+      const startMs = network.nowMs;
+      await Promise.all(range(50).map((n) => client.propose(`${n}`, { key: "key" })));
+      assertEquals(written.splice(0), range(50));
+      return network.nowMs - startMs;
+    };
+    assert(await burstMs() >= 500, "a write has not waited for the answer to the one before");
+    isUpgraded = true;
+    await network.sleep(1000);
+    assert(await burstMs() < 100, "the writes still go one by one");
+  })());
 });
 
 systemTest("over HTTP, commands keep their order around a forbidden one and one that has timed out", async () => {
@@ -106,14 +190,19 @@ systemTest("over HTTP, commands keep their order around a forbidden one and one 
   assertEquals([[...before, ...after], "denied" in denied], [range(60).map((n) => n + 1), true]);
   assertEquals((await settled(bank.do("next", { ms: 100, length: 0 }, { timeoutMs: 50 }))).outcome, "unknown");
   assert(await next() > 60);
-  assertEquals(routerOf(client).sessions.abandoned.size, 0);
+  assertEquals([routerOf(client).sessions.abandoned.size, routerOf(client).order.takesAfter], [0, true]);
 });
 
 /**
- * Calls commands 300 ms apart, at a node that refuses some as `unavailable` for a second. Returns their positions,
- * in the order in which they have run.
+ * Calls commands about 300 ms or `gapMs` apart, at a node that refuses some as `unavailable` for a second. Returns
+ * their positions, in the order in which they have run.
  */
-async function runAcrossDeploy(names: readonly string[], isRefused: (text: string) => boolean, stopsAll: boolean) {
+async function runAcrossDeploy(
+  names: readonly string[],
+  isRefused: (text: string) => boolean,
+  stopsAll: boolean,
+  gapMs?: number,
+) {
   const ran: number[] = [];
   const refusal = {
     ...CHOSEN,
@@ -137,7 +226,7 @@ async function runAcrossDeploy(names: readonly string[], isRefused: (text: strin
     const calls = [];
     for (const [at, name] of names.entries()) {
       calls.push(connection.do(name, `call ${at}`, { node: "A" }));
-      await network.sleep(at === 2 ? 401 : 300);
+      await network.sleep(gapMs ?? (at === 2 ? 401 : 300));
     }
     await Promise.all(calls);
   })());
@@ -151,6 +240,12 @@ systemTest("no command passes one that waits for a closed machine, also just aft
 systemTest("a command that waits for a deploy is passed only by other names, which can run", async () => {
   const ran = await runAcrossDeploy(["save", "other", "save", "save"], (text) => text.includes("call 0"), false);
   assertEquals(ran, [1, 0, 2, 3]);
+});
+
+systemTest("a steady stream of a command that has waited does not step aside for ever", async () => {
+  const names = range(1000).map((at) => at % 2 === 0 ? "save" : "other");
+  const ran = await runAcrossDeploy(names, (text) => text.includes("save"), false, 3);
+  assertEquals(ran.slice(800), range(1000).slice(800));
 });
 
 systemTest("commands of different names that wait for a deploy keep their order", async () => {

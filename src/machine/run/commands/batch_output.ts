@@ -1,7 +1,9 @@
 import { MAX_BATCH_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../../store/limits.ts";
-import { isFinalCode } from "../../../store/predecessors.ts";
 import type { BatchCall, BatchResult, Output, Write } from "../../../store/operations.ts";
 import { valueBytes } from "../../../store/sizes.ts";
+
+/** The refusals that no other node or later attempt would change. */
+const FINAL_CODES: readonly unknown[] = ["machine", "machine_failed", "argument", "key_reused", "key_answered"];
 
 /**
  * The output of a batch. A batch is only a shortcut: it ends before any command with an unusual output, and the client
@@ -21,7 +23,7 @@ export class BatchOutput {
 
   /** Returns whether the output is now part of the batch. The time limit may interrupt this at any point. */
   add(output: Output, bytes: number): boolean {
-    if (output.failure !== undefined && !isFinalCode(output.failure.code)) return false;
+    if (output.failure !== undefined && !FINAL_CODES.includes(output.failure.code)) return false;
     const result = JSON.stringify(resultOf(output));
     this.#resultBytes += valueBytes(result);
     this.#bytes += bytes;

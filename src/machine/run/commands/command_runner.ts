@@ -16,6 +16,7 @@
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { CommandRun } from "../../../protocol/messages.ts";
 import type { Entry } from "../../../store/entry.ts";
+import { rejectionOf } from "../../../store/predecessors.ts";
 import { isConditional } from "../../../store/conditions.ts";
 import { excerptOf, MAX_CHANGE_BYTES, SMALL_BYTES, USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
 import {
@@ -64,7 +65,6 @@ type Run = CommandRun & Readonly<{ reserves?: boolean }>;
  */
 export class CommandRunner implements RunParts {
   readonly reservation: Reservation;
-  readonly cutSeries: Map<string, true> = new Map();
   readonly #order: EntryOrder;
   /**
    * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority. Only a slow run is kept beyond
@@ -101,7 +101,7 @@ export class CommandRunner implements RunParts {
   #screen(item: Item): Item {
     if (isInvocation(item) || item.kind === "commit") return item;
     const refusal = refusalOfWrite(item, this.node.state.data);
-    return refusal === null ? item : { kind: "rejection", session: item.session, refusal };
+    return refusal === null ? item : rejectionOf(item, refusal);
   }
 
   /** Returns whether the machine has asked to keep this long argument out of entries. */

@@ -1,4 +1,3 @@
-import { setBounded } from "../../../common/bounded_map.ts";
 import { isComplete } from "../../../store/predecessors.ts";
 import {
   type BatchCall,
@@ -44,8 +43,6 @@ export interface RunParts {
   readonly scheduler: Scheduler;
   readonly timeLimit: TimeLimit;
   readonly reservation: Reservation;
-  /** The series of the latest batches that this node has cut short. */
-  readonly cutSeries: Map<string, true>;
 }
 
 export interface Job {
@@ -59,8 +56,6 @@ export interface Job {
   readonly hasLease: boolean;
   readonly mayReserve: boolean;
 }
-
-const MAX_CUT_SERIES = 1000;
 
 /** Whether the entry goes on after an item. */
 type Next = "continue" | "end";
@@ -189,8 +184,7 @@ export class EntryRun {
     if (postponed !== null) return postponed;
     const batch = this.#batch = new BatchOutput(call);
     let next: Next = "continue";
-    // The client sends the rest of a cut batch again, and its later batches must not overtake that.
-    for (const command of this.parts.cutSeries.has(call.series) ? [] : commands) {
+    for (const command of commands) {
       const output = speculation.hasSpace ? speculation.keptOutput(command) ?? this.#callInBatch(command) : null;
       if (output === null) break;
       const bytes = outputBytes(output);
@@ -220,11 +214,10 @@ export class EntryRun {
   /** This may be interrupted and repeated. */
   #endBatch(): Output | undefined {
     if (this.#batch === undefined) return;
-    const { call, size } = this.#batch;
+    const { call } = this.#batch;
     const output = this.#batch.combine();
     const last = this.#done.at(-1);
     if (last?.kind !== "ran" || last.call !== call) this.#done.push({ kind: "ran", call, output });
-    if (size < call.commands.length) setBounded(this.parts.cutSeries, call.series, true, MAX_CUT_SERIES);
     this.#batch = undefined;
     return output;
   }
