@@ -17,7 +17,9 @@ export class EchoedFields {
     return record?.misfits.some(({ isForeign }) => isForeign) ? new EchoedFields(record) : undefined;
   }
 
-  /** Postpones the refusal of a field until `check` if a later build has stored one with its name, or else throws it. */
+  /**
+   * Postpones the refusal of a field until `check` if a later build has stored one with its name, or else throws it.
+   */
   excuse(name: string, value: unknown, refusal: Error): void {
     const wanted = fnv1a(unknownFieldKind(name));
     if (!this.record.misfits.some(({ kind, isForeign }) => isForeign && kind === wanted)) throw refusal;

@@ -56,7 +56,7 @@ export class DerivedIndex {
   /** Set if the marked items have exceeded a time limit. Scans then leave them to the slices. */
   isLagging = false;
   /** What a check has found. An item on which its function fails in another way has an error instead. */
-  readonly misfits = new MisfitCounts();
+  readonly misfits: MisfitCounts = new MisfitCounts();
   /** Set if the index is unique. */
   duplicates: Duplicates | undefined;
   #entries = new IndexLayer();
@@ -255,8 +255,8 @@ function bytesOf(text: IndexEntry): number {
 }
 
 /**
- * Tracks the keys of a unique index that several items have. `set` refuses such an item, but an index may become unique later,
- * or a restore may bring one.
+ * Tracks the keys of a unique index that several items have. `set` refuses such an item, but an index may become unique
+ * later, or a restore may bring one.
  */
 export class Duplicates {
   readonly #keys = new Set<string>();

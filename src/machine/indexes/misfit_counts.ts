@@ -22,7 +22,7 @@ interface Kind {
 
 /** The misfits that one check has found, by the hash of their kind. */
 export class MisfitCounts {
-  readonly kinds = new Map<number, Kind>();
+  readonly kinds: Map<number, Kind> = new Map();
 
   has(key: string): boolean {
     return this.kinds.size > 0 && this.kinds.values().some(({ texts }) => texts.has(key));

@@ -15,7 +15,6 @@ import { bindSocket, type DatagramSocket } from "../../system/net/datagram_socke
 import { Drops } from "./drops.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { Resources } from "../../system/platform/resources.ts";
-import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { findStateFile, openStateStore } from "../../system/storage/legacy/border.ts";
 import { Listener } from "../../system/net/listener.ts";
 import type { NodeLog } from "./log.ts";

@@ -1,4 +1,5 @@
-// Version 2 takes effect with a list that wrongly calls `pay` the same, and a later build of that version corrects the list.
+// Version 2 takes effect with a list that wrongly calls `pay` the same, and a later build of that version corrects the
+// list.
 import { eachTimer, machine, migrate, setTime } from "../../../src/machine/machine.ts";
 import { revisionAt } from "../../../src/store/steps.ts";
 import { assertEquals } from "../../assert.ts";

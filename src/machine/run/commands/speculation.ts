@@ -158,7 +158,10 @@ export class Speculation {
     return { ...refusal, text };
   }
 
-  /** Asserts C12 and C17 of safety.md. Built-in calls are exempt, because they are the means to repair a halted migration. */
+  /**
+   * Asserts C12 and C17 of safety.md. Built-in calls are exempt, because they are the means to repair a halted
+   * migration.
+   */
   #assertVersion(call: SingleCall): void {
     const data = this.node.state.dataVersion;
     if (isMigration(call)) invariant(dueWork(data) !== null, "a build migrates only data that needs its steps");

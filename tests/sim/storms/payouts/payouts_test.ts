@@ -6,7 +6,7 @@ import { action, machine } from "../../../../src/machine/machine.ts";
 import { finishActions, renewClaims, takeActions } from "../../../../src/machine/actions/worker_calls.ts";
 import type { Keys } from "../../../../src/machine/program.ts";
 import type { Write } from "../../../../src/store/operations.ts";
-import { FollowingNode } from "../../../../src/mod.ts";
+import type { FollowingNode } from "../../../../src/mod.ts";
 import type { Input } from "../../../../src/node/ports.ts";
 import { nodeFinishingWith, nodeReplacing } from "../../../../src/sim/bugs/actions.ts";
 import { findBug } from "../../../../src/sim/bugs/index.ts";
