@@ -107,12 +107,12 @@ systemTest("restore --delete undoes copied and moved keys without --force if the
   }
 });
 
-systemTest("--delete needs --force if the input is empty or has lost text", async () => {
+systemTest("--delete needs --force if the input is empty, and refuses one that has lost text", async () => {
   await using store = await start();
   const line = "kv import - --delete --prefix test/";
   await store.needsForce(`${line} --format paxos`, '{"value": "1", "values": {}}', "has no keys", "-test/old");
   for (const file of ['A="x\nold="#fff"', "A='b'#c'", "A=1\nold", foreignFiles("??ld")[1]!]) {
-    await store.needsForce(`${line} --literal`, file, "lost text", "-test/old");
+    await store.refuses(`${line} --force`, file, "error: standard input:");
   }
 });
 

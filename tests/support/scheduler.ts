@@ -47,6 +47,15 @@ export class Scheduler implements Disposable {
     const hex = () => random.below(2 ** 32).toString(16).padStart(8, "0");
     const cancel = (task?: Task) => void (task && (task.run = null));
     this.replace(Math, { random: () => random.unit() });
+    // Nodes draw their numbers as words. Keys and nonces are bytes, and stay random.
+    const getRandomValues = crypto.getRandomValues.bind(crypto);
+    this.replace(crypto, {
+      getRandomValues(list: Uint8Array<ArrayBuffer> | Uint32Array) {
+        if (!(list instanceof Uint32Array)) return getRandomValues(list);
+        list.forEach((_, at) => list[at] = random.below(2 ** 32));
+        return list;
+      },
+    });
     this.replace(crypto, { randomUUID: () => `${hex()}-0000-4000-8000-0000${hex()}` });
     this.replace(performance, { now: () => this.nowMs });
     this.replace(Date, { now: () => 1_800_000_000_000 + Math.floor(this.nowMs) });

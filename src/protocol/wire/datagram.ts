@@ -154,7 +154,7 @@ export function entryJson(entry: Entry): string {
 /** Returns a message as JSON. */
 export function messageJson(message: unknown): string {
   const { type, value } = Object(message) as { type?: unknown; value: Entry };
-  if (type !== "accept") return JSON.stringify(message);
+  if (type !== "accept" || !(value instanceof Object)) return JSON.stringify(message);
   const otherFields = JSON.stringify({ ...message as object, value: undefined });
   return `${otherFields.slice(0, -1)}${ENTRY_FIELD}${entryJson(value)}}`;
 }

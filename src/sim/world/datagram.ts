@@ -19,6 +19,7 @@ const ENCODE_EVERY = 64;
 
 /** A datagram in flight. */
 export class Datagram {
+  /** The codec remembers the text of an entry, so a change shows only in its plain JSON. */
   #sent: string | null = null;
 
   /**
@@ -32,7 +33,7 @@ export class Datagram {
     readonly type: string,
     readonly content: Content,
   ) {
-    if (id % ENCODE_EVERY === 0) this.#sent = this.text;
+    if (id % ENCODE_EVERY === 0) this.#sent = JSON.stringify(content);
   }
 
   /** The wire encoding. */
@@ -43,8 +44,9 @@ export class Datagram {
   /** Returns the payload. Sampled datagrams make a round trip through the codec. */
   read(): Decoded {
     if (this.#sent === null) return this.content;
-    if (this.#sent !== this.text) throw new Error(`a node has modified a message that was sent: ${this.#sent}`);
-    return decodeDatagram(this.#sent);
+    const isIntact = this.#sent === JSON.stringify(this.content);
+    if (!isIntact) throw new Error(`a node has modified a message that was sent: ${this.#sent}`);
+    return decodeDatagram(this.text);
   }
 }
 

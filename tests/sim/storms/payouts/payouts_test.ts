@@ -171,7 +171,7 @@ for (const [name, [result, expected]] of Object.entries(WRONG_RESULTS)) {
 }
 
 Deno.test("the dry run reports an action whose conversion throws", () => {
-  const calls = { 2: { transfer: { argument: () => JSON.parse("") } } };
+  const calls = { 2: { transfer: { argument: () => JSON.parse("") }, pay: "same", record: "same", cancel: "same" } };
   const Wrong = machine(optionsOf({ ...NewPayouts.definition, calls }) as never);
   assertMatch(
     dryRun(() => new Wrong(), () => new Payouts()).mistake!.what,

@@ -1,4 +1,6 @@
 // Which state files a node opens in place.
+import { LAYOUT_KEY } from "../../../../src/machine/machine_keys.ts";
+import type { Row } from "../../../../src/store/steps.ts";
 import { cpSync, readdirSync } from "node:fs";
 import { runNode } from "../../../../src/embed/run_node.ts";
 import { collection, machine } from "../../../../src/machine/machine.ts";
@@ -79,7 +81,9 @@ for (const recording of stateRecordings().filter(opensInPlace)) {
     assertEquals(read.outcome, "value");
     const { rows, leases } = servers.running.get("C")!.node.state.contents!;
     const expected = expectedOf(recording);
-    assertEquals([rows.list, leases.list], [expected.rows, expected.leases]);
+    // The nodes may have recorded their build by now.
+    const withoutLayout = (list: readonly Row[]) => list.filter(([key]) => key !== LAYOUT_KEY);
+    assertEquals([withoutLayout(rows.list), leases.list], [withoutLayout(expected.rows), expected.leases]);
     // The first new entry switches the cluster to today's rules.
     await client.kv.delete("any");
     for (const { node } of servers.running.values()) {
