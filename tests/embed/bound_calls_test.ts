@@ -3,7 +3,7 @@ import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { runNode } from "../../src/embed/run_node.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertStringIncludes } from "../assert.ts";
-import { Wallet1, Wallet2 } from "../machine/deploys/wallets.ts";
+import { Wallet1, Wallet2, wallet2With, WALLET_2 } from "../machine/deploys/wallets.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 
@@ -17,19 +17,20 @@ longTest(
     await using oldB = await runNode({ ...options, name: "B", machine: Wallet1 });
     for (const { client } of [oldA, oldB]) await client.connect(Wallet1).do("pay", 1);
     await oldA.stop();
-    await using node = await runNode({ ...options, name: "A", machine: Wallet2 });
+    const Next = wallet2With({ calls: { ...WALLET_2.versions![2]!.calls, visit: "same" } });
+    await using node = await runNode({ ...options, name: "A", machine: Next });
     await until("A is ready", async () => (await node.health()).ok);
     const response = await node.health("serving");
     assertEquals(response.status, 503);
     assertStringIncludes(await response.text(), "the file has version 2, and the data version 1");
 
-    const wallet = node.client.connect(Wallet2);
+    const wallet = node.client.connect(Next);
     assertEquals(await wallet.do("visit"), 1);
     assertEquals(await wallet.do("pay", 1, { version: 1 }), 3);
 
     const waiting = wallet.do("pay", 50, { timeoutMs: 30_000 });
     await oldB.stop();
-    await using _peer = await runNode({ ...options, name: "B", machine: Wallet2 });
+    await using _peer = await runNode({ ...options, name: "B", machine: Next });
     assertEquals(await waiting, 350);
     await until("A serves", async () => (await node.health("serving")).ok);
   },

@@ -92,8 +92,8 @@ systemTest("stating a version, as a header or a suffix, gives a token no access 
   for (
     const call of [
       '[".timers.cancel",{"state":"all"}]@3@3',
-      '[".migrate.handOver",null]@3',
-      '[".migrate.handOver",null]',
+      '[".takeOver",null]@3',
+      '[".takeOver",null]',
     ]
   ) {
     assertEquals(JSON.parse((await http.as("caller", write(call))).text).response.outcome, "not_chosen", call);

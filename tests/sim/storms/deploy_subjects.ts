@@ -141,7 +141,9 @@ export class BankChecker implements Checker {
       const answer = query();
       return answer === '"no index"' ? null : answer;
     } catch (error) {
-      const [excuse] = /its data has version|is being filled|is migrating|has not started/.exec(String(error)) ?? [];
+      const [excuse] =
+        /its data has version|records another build|is being filled|is migrating|has not started/.exec(String(error)) ??
+          [];
       if (excuse === undefined) return String(error);
       this.seen.add(excuse);
       return null;

@@ -15,7 +15,7 @@ export const CALL_UNITS = [NaN, 1, 2, 6, 6, 30];
 
 type Counts = Record<string, number>;
 type Model = { readonly euros: Counts; readonly visits: Counts; timers: number };
-type Data = Readonly<{ version: number; isWalking: boolean }>;
+type Data = Readonly<{ version: number; isWalking: boolean; isMigrating: boolean }>;
 
 /** The reasons for which a node may decline a query. */
 const EXCUSES =
@@ -47,7 +47,7 @@ export class LedgerChecker implements Checker {
   #apply(model: Model, { call, isApplied, result, refusal }: CallResult, data: Data | undefined): Violation | null {
     const text = result ?? refusal?.text;
     if (isMigration(call) && text?.includes("unexpected name") && data?.version === 2) this.seen.add("a halt");
-    if (isApplied && call.text.includes(".migrate.handOver")) this.seen.add("a takeover");
+    if (isApplied && data?.isMigrating && call.text.includes(".takeOver")) this.seen.add("a takeover");
     const { unbound, binding } = callOf(call);
     if (call.kind === "maintenance" || (binding === null && call.kind !== "timer")) return null;
     if (!isApplied) {
@@ -80,7 +80,11 @@ export class LedgerChecker implements Checker {
       if (model === undefined) continue;
       this.#checkedAt.set(node, node.instanceNumber);
       const { version, layout: { steps } } = node.state.dataVersion!;
-      this.#data.set(node.instanceNumber, { version, isWalking: steps[0]?.kind === "walk" });
+      this.#data.set(node.instanceNumber, {
+        version,
+        isWalking: steps[0]?.kind === "walk",
+        isMigrating: steps.length > 0,
+      });
       if (steps[0]?.kind === "eachTimer" && model.timers > 0) this.seen.add("timers in eachTimer");
       const timers = node.state.store.rows.list.filter(([key]) => key.startsWith(TIMER_PREFIX));
       const violation = compare(`the number of timers at node ${name}`, `${timers.length}`, model.timers) ??
