@@ -22,8 +22,6 @@ export interface Release extends Build {
   readonly stop?: { readonly says: readonly RegExp[]; readonly fix: Build };
 }
 
-const APP = Deno.readTextFileSync(new URL("./app.ts", import.meta.url));
-
 const BOOKING = "const Booking = z.object({ guest: z.string(), seats: z.int(), note: z.string().optional()";
 const ORDER = "const Order = z.object({ id: z.string(), guest: z.string(), seats: z.int(), note: z.string().optional()";
 const STORED = "seats: order.seats, note: order.note";
@@ -169,6 +167,6 @@ export function sourceOf(
   const source = all.reduce((text, [old, replacement]) => {
     assert(text.includes(old), `the build ${name} edits ${JSON.stringify(old)}, which its source lacks`);
     return text.replaceAll(old, replacement);
-  }, APP);
+  }, Deno.readTextFileSync(new URL("./app.ts", import.meta.url)));
   return source.replaceAll(/\bstate\b/g, `state${bundle}`);
 }
