@@ -8,7 +8,8 @@ const convert = (order: Order): Order => ({ ...order, price: Math.round(order.pr
 
 /** They take and return cents in every build. */
 const FIRST_CALLS = ["fill", "add", "remove", "raise", "orders", "sum", "byCustomer"];
-const sameCalls = (added: string) => Object.fromEntries([...FIRST_CALLS, added].map((name) => [name, "same"] as const));
+const sameCalls = (...added: string[]) =>
+  Object.fromEntries([...FIRST_CALLS, ...added].map((name) => [name, "same"] as const));
 
 /** Guests are left out, so commands also move orders into and out of the index. */
 const orders = collections.orders.index("byCustomer", ({ customer }) => customer === 0 ? undefined : [customer]);
@@ -52,7 +53,7 @@ function withPriceIndex(build: string, omitted?: number) {
   } satisfies QueriesOf<typeof all>;
   return {
     ...options,
-    versions: { ...options.versions, 3: { calls: {} } },
+    versions: { 2: { ...options.versions[2], calls: sameCalls("halve", "byPrice") }, 3: { calls: {} } },
     collections: all,
     queries: { ...options.queries, ...indexQueries },
   };

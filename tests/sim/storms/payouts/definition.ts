@@ -6,13 +6,14 @@ type Open = Readonly<{ amount: number; action: string }>;
 
 const toCents = ([id, euros]: Payout): Payout => [id, 100 * euros];
 const TO_CENTS = [eachTimer("record", toCents), each("open", (open: Open) => ({ ...open, amount: 100 * open.amount }))];
+const CALLS = { transfer: { argument: toCents }, pay: "same", cancel: "same" } as const;
 
 /** Version 1 has euros, and version 2 has cents. The argument of `notify` stays, so its old workers go on. */
 export function payouts(version: 1 | 2) {
   const euro = version === 1 ? 1 : 100;
   return machine({
     name: "payouts",
-    versions: version === 1 ? {} : { 2: { data: TO_CENTS, calls: { transfer: { argument: toCents } } } },
+    versions: version === 1 ? {} : { 2: { data: TO_CENTS, calls: CALLS } },
     collections: { open: collection<string, Open>(), faults: collection<string, true>() },
     actions: {
       transfer: action<Payout>({ attempts: 3, retryMs: 100, sample: (_, payout) => ["record", payout] }),
