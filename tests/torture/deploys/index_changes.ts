@@ -37,17 +37,18 @@ export async function badItem(run: ScenarioRun): Promise<void> {
     await deployment.awaitReadyz(name, readyz);
   }
 
-  /** The leader stays old, because a master runs all commands. */
+  /** The old build writes the item while it still has a majority, and goes on serving once it has lost that. */
   async function breakIndex(): Promise<{ old: string; updated: string[] }> {
     const old = await deployment.leader();
     const updated = names.filter((name) => name !== old);
-    await deployment.roll(updated, "strictKey");
+    await deployment.roll(updated.slice(0, 1), "strictKey");
     const shop = connectShop(client, { node: old });
     await until("the old node has run the command", () => shop.do("fill", [REFUND]), {
       holds: () => true,
       retryErrors: true,
     });
     model.rows[VICTIM] = REFUND;
+    await deployment.deploy(updated.slice(1), "strictKey");
     for (const name of updated) await expectFinding(name, "index_failed", 503);
     return { old, updated };
   }
