@@ -82,7 +82,7 @@ for (const recording of stateRecordings().filter(opensInPlace)) {
     const { rows, leases } = servers.running.get("C")!.node.state.contents!;
     const expected = expectedOf(recording);
     // The nodes may have recorded their build by now.
-    const withoutLayout = (list: readonly Row[]) => list.filter(([key]) => key !== LAYOUT_KEY);
+    const withoutLayout = (list?: readonly Row[]) => list?.filter(([key]) => key !== LAYOUT_KEY);
     assertEquals([withoutLayout(rows.list), leases.list], [withoutLayout(expected.rows), expected.leases]);
     // The first new entry switches the cluster to today's rules.
     await client.kv.delete("any");
