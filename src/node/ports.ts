@@ -84,6 +84,12 @@ export interface NodeOptions extends RuntimeOptions {
    * @internal
    */
   readonly startsAtClock?: boolean;
+  /**
+   * Whether entries that may change keys get the time of the wall clocks, which archives need.
+   *
+   * @internal
+   */
+  readonly datesChanges?: boolean;
   /** The injected clock and random source. */
   readonly env: Env;
   /** Timing settings. */

@@ -46,7 +46,7 @@ export interface Hello {
    * would create with the storage IDs that it has heard.
    */
   readonly bootstrap?: { readonly address: string; readonly firstInstance: number; readonly clusterId?: string };
-  /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
+  /** The sender's wall clock in Unix milliseconds, if it has a state machine or dates its changes. */
   readonly timeMs?: number;
   /** The last checksum of its state. */
   readonly checksum?: StateChecksum;

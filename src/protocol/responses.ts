@@ -174,6 +174,12 @@ export interface ChangesResult extends Result<"changes"> {
    * answers.
    */
   readonly changes: readonly (Row | Tombstone)[];
+  /**
+   * When the instances of these changes were proposed, in Unix milliseconds. Those that 0.9 has chosen are missing.
+   *
+   * @internal
+   */
+  readonly times?: readonly (readonly [instanceNumber: number, time: number])[];
   /** The last revision covered, and the `after` of the next request. */
   readonly through: number;
   /** Set if the answer ends before the last change that the node has. */

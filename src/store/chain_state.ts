@@ -111,7 +111,7 @@ export class ChainState {
     if (entry.expired !== undefined) applyExpiry(store, entry.expired, lastRevision);
     if (entry.leaseClockMs !== undefined) this.leaseClock.advance(entry.leaseClockMs, lastRevision, store.leases);
     if (store.leases.size === 0) this.leaseClock.dropMarks();
-    store.endEntry(instanceNumber);
+    store.endEntry(instanceNumber, entry.time);
     this.#clusterId ??= entry.clusterId;
     this.#leaseWindowMs = entry.lease?.windowMs ?? this.#leaseWindowMs;
     return results;

@@ -43,6 +43,13 @@ export interface Entry {
   readonly leaseClockMs?: number;
   /** The cluster timestamp in Unix milliseconds, if there is a state machine. */
   readonly now?: number;
+  /**
+   * When it was proposed, in Unix milliseconds. Only the history keeps it. Unlike `now`, it can go back with the
+   * clocks.
+   *
+   * @internal
+   */
+  readonly time?: number;
   /** A random ID for the cluster. The first one that is chosen stays forever. */
   readonly clusterId?: string;
   /** The next instance, if it is not the one that follows. */

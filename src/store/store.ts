@@ -1,4 +1,11 @@
-import { type Change, changeBytes, isKeyChange, OVERHEAD_BYTES, type StoredLease } from "./rows/changes.ts";
+import {
+  type Change,
+  changeBytes,
+  type InstanceChanges,
+  isKeyChange,
+  OVERHEAD_BYTES,
+  type StoredLease,
+} from "./rows/changes.ts";
 import { Contents } from "./rows/contents.ts";
 import type { History } from "./rows/history.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./rows/listing.ts";
@@ -88,12 +95,13 @@ export class Store {
   }
 
   /** Adds the changes of the entry to the history. */
-  endEntry(instanceNumber: number): void {
+  endEntry(instanceNumber: number, time?: number): void {
     this.history.covers(instanceNumber);
+    if (this.#committed.length === 0) return;
     // Copy the array, so that the history does not keep its spare capacity.
-    if (this.#committed.length > 0) {
-      this.contents.record([instanceNumber, this.#committed.slice()], this.entryWeight, true);
-    }
+    const changes = this.#committed.slice();
+    const record: InstanceChanges = time === undefined ? [instanceNumber, changes] : [instanceNumber, changes, time];
+    this.contents.record(record, this.entryWeight, true);
   }
 
   /** Returns a JSON object of all named keys that hold text, in the order of their creation. */

@@ -10,12 +10,18 @@ export function follow(client: PaxosClient, path: string, options: Partial<Follo
   const notes: string[] = [];
   const note = (text: string) => void notes.push(text);
   const stop = new AbortController();
+  const finish = new AbortController();
   const writer = new ArchiveWriter(path, note);
-  const defaults = { cluster: "test", prefix: "", signal: stop.signal, note, onProgress() {} };
+  const defaults = { cluster: "test", prefix: "", finish: finish.signal, signal: stop.signal, note, onProgress() {} };
   const ended = new Follower(client, writer, { ...defaults, ...options }).run();
   const query = (sql: string) => readArchive(path, (database) => database.all<object>(sql).map(Object.values));
   return {
     ...{ notes, ended, query },
+    /** Stops it as a signal does, and returns whether it has caught up. */
+    finish(): Promise<boolean> {
+      finish.abort();
+      return ended;
+    },
     /** Waits until the archive has every write so far, and returns the last revision. */
     async caughtUp(): Promise<number> {
       const head = await until("a read succeeds", () => client.kv.list(client.probeKey), {

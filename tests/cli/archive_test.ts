@@ -67,7 +67,7 @@ systemTest("restore, load, verify and kv history read what a follower has stored
   await t.step("verify reports an intact archive with one period of revisions", async () => {
     assertMatch(
       await run(0, ["verify", path]),
-      /is an intact archive.*\nholds: .*\nperiod 1: .*\n {2}revisions .*\nage: /,
+      /is an intact archive.*\nholds: .*\nperiod 1: .*\n {2}revisions .*\nage: .*; it is complete up to \d/,
     );
   });
 });

@@ -36,7 +36,7 @@ export interface ClusterOptions extends
   Partial<
     Pick<
       NodeOptions,
-      "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes" | "program"
+      "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "datesChanges" | "sizes" | "program"
     >
   > {
   /** The initial members. */

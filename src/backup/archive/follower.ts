@@ -3,7 +3,7 @@ import { headerOf } from "../../machine/program.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { type KeyChange, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { attributesOf, keyValueOf, pickContent } from "../../store/rows/row.ts";
-import { revisionAt, revisionOf } from "../../store/steps.ts";
+import { instanceOf, revisionAt, revisionOf } from "../../store/steps.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { ChangeCursor } from "../../client/kv/change_cursor.ts";
@@ -12,9 +12,10 @@ import { namesHolder, outlivesLease } from "../holders.ts";
 import type { OnProgress } from "../item.ts";
 import { type Failure, ReadError } from "../store_contents.ts";
 import { copyStore, InconsistentCopy } from "../store_copy.ts";
-import { ArchiveClock, type ClusterPosition, ClusterProbe } from "./cluster_probe.ts";
+import { type ClusterPosition, ClusterProbe } from "./cluster_probe.ts";
 import type { Version } from "./format.ts";
 import { describePoint, endOf } from "./points.ts";
+import { retentionAt } from "./pruning.ts";
 import type { ArchiveWriter, Stamp } from "./writer.ts";
 
 /** The minimum time between two commits, and so between two points. */
@@ -43,47 +44,58 @@ export interface FollowOptions {
   readonly cluster: string;
   readonly prefix: string;
   readonly keepMs?: number | undefined;
+  /** Ends the follower once it has stored every change that was acknowledged by then. */
+  readonly finish: AbortSignal;
+  /** Ends it at once. */
   readonly signal: AbortSignal;
+  /** This host's wall clock, which can only delay pruning. */
   readonly clock?: () => number;
   note(text: string): void;
   readonly onProgress: OnProgress;
 }
 
+/** `isLast` says that the follower has asked for this position after it was told to finish. */
+type Goal = ClusterPosition & { readonly isLast: boolean };
+
 export class Follower {
-  readonly #clock: ArchiveClock;
   readonly #probe: ClusterProbe;
   /** `null` until the cluster has answered, and whenever the store must be listed. */
   #cursor: ChangeCursor | null = null;
-  /** The changes up to the cursor that are not in the archive yet, in the order of their arrival. */
-  #waiting: { readonly time: number; readonly changes: readonly KeyChange[] }[] = [];
+  /** The changes up to the cursor that are not in the archive yet, oldest first. */
+  #waiting: (Pick<Version, "time" | "isLate"> & { readonly change: KeyChange })[] = [];
   #waitingBytes = 0;
   /** The oldest position of the cluster that the cursor has not reached. */
-  #goal: ClusterPosition | null = null;
-  #completeAt = 0;
+  #goal: Goal | null = null;
+  /** The last goal that it has reached. */
+  #reached: Pick<Goal, "time" | "isLast"> = { time: 0, isLast: false };
+  #isFinished = false;
   /** Why the cursor cannot go on. */
   #interruption: Interruption | null = null;
   #hasMoreToPrune = false;
+  #prunedAtMs = performance.now();
 
   constructor(
     private readonly client: PaxosClient,
     private readonly archive: ArchiveWriter,
     private readonly options: FollowOptions,
   ) {
-    this.#clock = new ArchiveClock(options.clock);
-    this.#probe = new ClusterProbe(client, this.#clock);
+    this.#probe = new ClusterProbe(client);
   }
 
-  /** Runs until the signal aborts. Throws a `ReadError` if the cluster refuses for good, or the archive's error. */
-  async run(): Promise<void> {
+  /**
+   * Returns whether it has finished before `signal` aborted. Throws a `ReadError` if the cluster refuses for good, or
+   * the archive's error.
+   */
+  async run(): Promise<boolean> {
     const { signal, note } = this.options;
     let lastReason = "";
-    while (!signal.aborted) {
+    while (!signal.aborted && !this.#isFinished) {
       try {
         await this.#step();
         lastReason = "";
       } catch (error) {
         if (!(error instanceof ReadError || error instanceof InconsistentCopy)) throw error;
-        if (signal.aborted) return;
+        if (signal.aborted) break;
         if (error instanceof ReadError && isFinal(error.failure)) throw error;
         // The caller reports outages, with their cause.
         const isOutage = error instanceof ReadError && error.failure.outcome === "unknown";
@@ -91,6 +103,7 @@ export class Follower {
         await sleep(RETRY_MS);
       }
     }
+    return this.#isFinished;
   }
 
   async #step(): Promise<void> {
@@ -101,7 +114,8 @@ export class Follower {
         [this.#interruption, this.#cursor, this.#waiting, this.#waitingBytes] = ["forked", null, [], 0];
       } else await this.#commit(this.#cursor);
     }
-    const { archive: { last }, options: { note } } = this;
+    if (this.#isFinished) return;
+    const { archive: { last }, options: { note, finish: { aborted: isLast } } } = this;
     let latest = await this.#probe.ask();
     // The node that has sent the changes may have learned of the last ones just before the node that answers reads.
     if (last !== undefined && latest.revision < last.last_revision) {
@@ -118,9 +132,9 @@ export class Follower {
     if (this.#cursor === null) {
       note(`continuing after ${describePoint(last)}`);
       this.#cursor = this.#cursorAt(last.last_revision);
-      this.#completeAt = last.complete_at;
+      this.#reached = { time: last.complete_at, isLast: false };
     }
-    this.#goal ??= latest;
+    this.#goal ??= { ...latest, isLast };
   }
 
   /** Returns why the cluster does not continue the archive's last period, if so. */
@@ -152,10 +166,12 @@ export class Follower {
     using copy = await copyStore(client, { prefix }, { onProgress, retrying });
     const { instance, cluster_id, backup_machine: machine = null } = copy.origin;
     const cursor = this.#cursorAt(revisionAt(instance!) - 1);
+    // The listing's time must be later than all its changes, even if this host was suspended meanwhile.
+    await this.#probe.ask();
     if (cluster_id === undefined || cluster_id !== client.clusterId) throw new InconsistentCopy(REPLACED);
     const reason = this.#interruption;
-    [this.#interruption, this.#goal, this.#completeAt] = [null, null, latest.time];
-    const stamp = this.#stampAt(cursor.position, this.#clock.stamp());
+    [this.#interruption, this.#goal, this.#reached] = [null, null, { time: latest.time, isLast: false }];
+    const stamp = this.#stampAt(cursor.position, this.#probe.now);
     let askedMs = performance.now();
     const period = { cluster, cluster_id, machine, prefix, isFork: reason === "forked" };
     for (const _ of archive.beginPeriod(period, stamp, old?.items() ?? [], copy.items())) {
@@ -175,11 +191,12 @@ export class Follower {
 
   /** Waits for changes, and then collects them until the next commit is due. */
   async #gather(cursor: ChangeCursor): Promise<void> {
+    const { finish, signal } = this.options;
     const dueMs = performance.now() + COMMIT_MS;
-    while (this.#interruption === null && this.#waitingBytes < COMMIT_BYTES && !this.options.signal.aborted) {
+    while (this.#interruption === null && this.#waitingBytes < COMMIT_BYTES && !signal.aborted) {
       const isIdle = this.#waiting.length === 0 && !this.#hasMoreToPrune && !this.#isBehind(cursor);
-      await this.#receive(cursor, isIdle ? IDLE_MS : 0);
-      if (performance.now() >= dueMs) return;
+      await this.#receive(cursor, isIdle && !finish.aborted ? IDLE_MS : 0);
+      if (performance.now() >= dueMs || (finish.aborted && this.#goal === null)) return;
       if (!cursor.hasMore) await sleep(GATHER_MS);
     }
   }
@@ -188,7 +205,7 @@ export class Follower {
   async #receive(cursor: ChangeCursor, waitMs: number): Promise<boolean> {
     if (this.#interruption !== null || this.#waitingBytes >= WAITING_BYTES) return false;
     const { position } = cursor;
-    let found = await cursor.next({ signal: this.options.signal }, waitMs);
+    let found = await cursor.next({ signal: waitMs > 0 ? this.options.finish : this.options.signal }, waitMs);
     // A node that is cut off answers that nothing has changed.
     if (found.kind === "changes" && cursor.position === position && this.#isBehind(cursor)) {
       found = await cursor.next({ node: this.#goal!.node });
@@ -196,29 +213,35 @@ export class Follower {
     }
     if (found.kind === "refused") throw new ReadError({ outcome: "refused", cause: "refused", reason: found.reason });
     if (found.kind !== "changes") this.#interruption = found.kind;
-    else if (found.changes.length > 0) {
-      this.#waiting.push({ time: this.#clock.stamp(), changes: found.changes });
-      for (const [key, value] of found.changes) {
-        this.#waitingBytes += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
+    else {
+      const times = new Map(cursor.times);
+      for (const change of found.changes) {
+        const time = times.get(instanceOf(revisionOf(change)));
+        this.#waiting.push({ change, time: time ?? this.#probe.now, isLate: time === undefined });
+        this.#waitingBytes += change[0].length + (change[1]?.length ?? 0) + OVERHEAD_BYTES;
       }
     }
-    if (this.#goal !== null && !this.#isBehind(cursor)) [this.#completeAt, this.#goal] = [this.#goal.time, null];
+    if (this.#goal !== null && !this.#isBehind(cursor)) [this.#reached, this.#goal] = [this.#goal, null];
     return cursor.position > position;
   }
 
   async #commit(cursor: ChangeCursor): Promise<void> {
     const versions = await this.#versions();
-    const { keepMs } = this.options;
-    const now = this.#clock.stamp();
-    const retention = { now, clock: this.#clock.forPruning(this.archive.pruningClock), keepMs };
-    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? now);
-    this.#hasMoreToPrune = this.archive.append(versions, stamp, retention);
-    [this.#waiting, this.#waitingBytes] = [[], 0];
+    const { archive, options: { keepMs, clock = Date.now } } = this;
+    const retention = retentionAt(
+      [clock(), this.#probe.now],
+      archive.pruningClock,
+      performance.now() - this.#prunedAtMs,
+    );
+    this.#prunedAtMs = performance.now();
+    const stamp = this.#stampAt(cursor.position, versions.at(-1)?.time ?? endOf(archive.last!));
+    this.#hasMoreToPrune = archive.append(versions, stamp, { ...retention, keepMs });
+    [this.#waiting, this.#waitingBytes, this.#isFinished] = [[], 0, this.#reached.isLast];
   }
 
   /** Converts the waiting changes to what a backup would have of their keys. */
   async #versions(): Promise<Version[]> {
-    const leased = this.#waiting.flatMap(({ changes }) => changes.filter(isLeased));
+    const leased = this.#waiting.map(({ change }) => change).filter(isLeased);
     const lasting = new Set<KeyChange>();
     for (let start = 0; start < leased.length; start += CONCURRENT_LEASE_READS) {
       await Promise.all(
@@ -235,13 +258,13 @@ export class Follower {
       const item = { key, value, ...pickContent(attributesOf(change)) };
       return namesHolder(item) || (isLeased(change) && !lasting.has(change)) ? null : item;
     };
-    return this.#waiting.flatMap(({ time, changes }) =>
-      changes.map((change) => ({ key: change[0], revision: revisionOf(change), time, item: itemOf(change) }))
-    );
+    return this.#waiting.map(({ change, ...when }) => (
+      { key: change[0], revision: revisionOf(change), ...when, item: itemOf(change) }
+    ));
   }
 
   #stampAt(revision: number, time: number): Stamp {
-    return { revision, time, complete_at: this.#completeAt, quota: this.#probe.quota };
+    return { revision, time, complete_at: this.#reached.time, quota: this.#probe.quota };
   }
 
   #isBehind(cursor: ChangeCursor): boolean {

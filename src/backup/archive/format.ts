@@ -1,7 +1,7 @@
 // The tables of an archive. Files keep them for years, so any change needs a new `FORMAT` and a migration. Users query
 // only the views, which src/docs/reference/archives.md describes.
 //
-// `_log` has the versions of all keys, in the order of their arrival. The store at a position of that log consists of
+// `_log` has the versions of all keys, in the order of their writes. The store at a position of that log consists of
 // the last version of each key up to there. Our names start with an underscore, which those of collections cannot.
 import { Buffer } from "node:buffer";
 import { decodeKey } from "../../machine/define/key_encoding.ts";
@@ -17,8 +17,10 @@ export const APPLICATION_ID = 0x50617873;
 export interface Version {
   readonly key: string;
   readonly revision: number;
-  /** When the archive received it, in Unix milliseconds. */
+  /** The time of its entry in Unix milliseconds, or a later one if it comes from a listing or from 0.9. */
   readonly time: number;
+  /** Set on a new version if its entry has no time. */
+  readonly isLate?: boolean;
   readonly item: Item | null;
 }
 
@@ -41,7 +43,10 @@ export interface Point {
   readonly last_revision: number;
   /** None of its changes was made after this time. */
   readonly time: number;
-  /** It lacks no change that was made before this time. */
+  /**
+   * It lacks no change that was acknowledged before this time. If that is the time of the next version, all versions of
+   * the next point have the times of their entries, in ascending order. Otherwise they have those of their arrival.
+   */
   readonly complete_at: number;
   readonly quota: number | null;
   /** The sum of the hashes of its items. */

@@ -2,13 +2,13 @@
 import type { OnProgress } from "../item.ts";
 import { type Database, UnreadableArchive } from "./database.ts";
 import { FIND_NAME, hashOf, type LogRow, nameOf, textOf, type Version, versionOf } from "./format.ts";
-import { LIVE_MS, type PeriodSpan } from "./points.ts";
+import { type PeriodSpan, SPANS } from "./points.ts";
 import { itemsAt } from "./reader.ts";
 
 type HashedRow = LogRow & { readonly hash: number | null };
 
-/** A time in which the follower was down or behind. The archive has its changes, but with a later time. */
-export type Delay = { readonly period: number; readonly from: number; to: number };
+/** The part of a period in which versions have the time of their arrival, because 0.9 has chosen or stored them. */
+export type Delay = { readonly period: number; readonly from: number; readonly to: number };
 
 /** Returns the number of versions. Throws `UnreadableArchive` if any part is damaged. */
 export function checkArchive(database: Database, periods: readonly PeriodSpan[], onProgress: OnProgress): number {
@@ -24,19 +24,10 @@ export function checkArchive(database: Database, periods: readonly PeriodSpan[],
   return count;
 }
 
-/** Returns the delays within periods, oldest first. */
 export function delaysOf(database: Database): Delay[] {
-  const sql = `SELECT period, "from", time AS "to" FROM
-    (SELECT period, time, lag(complete_at) OVER (ORDER BY id) AS "from", lag(period) OVER (ORDER BY id) AS previous
-      FROM _points)
-    WHERE previous = period AND time - "from" > ${LIVE_MS}`;
-  const delays: Delay[] = [];
-  for (const { period, from, to } of database.iterate<Delay>(sql)) {
-    const last = delays.at(-1);
-    if (last?.period === period && from <= last.to) last.to = to;
-    else delays.push({ period, from, to });
-  }
-  return delays;
+  return database.all<Delay>(
+    `SELECT period, min(complete_at) AS "from", max(next_time) AS "to" FROM (${SPANS}) WHERE NOT is_exact GROUP BY period`,
+  );
 }
 
 /** Returns the versions of a key below a revision, newest first. */

@@ -1,4 +1,4 @@
-// Finds the point of an archive for a time or a revision. It never picks a later one than was asked for.
+// Finds the point of an archive for a time or a revision. It refuses one for which it lacks the exact state.
 import { parseClosedHeader } from "../../machine/deploys/layout.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
@@ -7,10 +7,24 @@ import { FIND_NAME, nameOf, type Period, type Point } from "./format.ts";
 import { formatTime, parseTime } from "./times.ts";
 
 /** An archive that is complete up to this long ago counts as following live. */
-export const LIVE_MS = 6000;
+const LIVE_MS = 6000;
 const MAX_CHOICES = 5;
 const DAY_MS = 86_400_000;
 const REVISION = /^(r|revision\s*)?(\d+)(?:\/(\d+))?$/i;
+
+/**
+ * The times from `since` to `until`, for which a point and the versions of the next one give the exact state. If those
+ * versions are late, that is only as long as the point itself is known to be complete.
+ */
+export const SPANS = `
+  SELECT *,
+    iif(is_exact, min(time, complete_at), time) AS since,
+    iif(is_exact, next_time - 1, max(time, complete_at)) AS until
+  FROM (
+    SELECT p.*, n.time AS next_time,
+      p.complete_at = (SELECT time FROM _log WHERE position = p.position + 1 AND position <= n.position) AS is_exact
+    FROM _points p LEFT JOIN _points n ON n.id = p.id + 1 AND n.period = p.period
+  )`;
 
 export interface PeriodSpan extends Period {
   readonly id: number;
@@ -90,38 +104,34 @@ export class PointFinder {
   }
 
   #atTime(time: number, nowMs: number): Point {
-    // This is usually a mistake about the time zone, and would select the latest point.
-    if (time > Math.max(nowMs, endOf(this.periods.at(-1)!.last)) + LIVE_MS) {
-      this.#refuse(`cannot have ${formatTime(time)}, which is in the future. Check the time zone, or use --at latest`);
-    }
-    // A follower may have started with a wrong clock. So this takes the first point that reaches the time, and not the
-    // last one before it, and ignores times that are still in the future.
-    const future = Math.max(nowMs, time, endOf(this.periods.at(-1)!.last)) + LIVE_MS;
-    const sql = "SELECT * FROM _points WHERE max(time, complete_at) BETWEEN ? AND ? ORDER BY id";
-    const reaching = this.database.get<Point>(sql, time + 1, future);
-    const last = this.#lastWhere("time <= ?", time) ??
-      this.#refuse(`begins after ${formatTime(time)}, at ${describePoint(this.periods[0]!.first)}. Name a later point`);
-    if (reaching === undefined && this.#after(last) === undefined) return this.#latest(time);
-    // Of the points up to there, those that were stamped after a jump back have times that are too early.
-    const point = this.database.get<Point>(
-      "SELECT * FROM _points WHERE id <= ? AND time <= ? ORDER BY time DESC, id DESC LIMIT 1",
-      ...[reaching?.id ?? last.id, time],
-    ) ?? this.#refuse(`has a clock's jump before ${describePoint(last)}, so the time is unsure. Name a revision`);
-    if (last.id > point.id) {
-      this.warn(`warning: a clock has jumped, so this time may also mean ${describePoint(last)}, which came later`);
-    }
-    const next = this.#after(point);
-    if (next === undefined || time <= point.complete_at || next.time < point.time) return point;
-    const span = `between ${formatTime(point.complete_at)} and ${formatTime(next.time)}`;
-    if (next.period !== point.period) {
-      this.warn(`warning: the archive has a gap ${span}, so the point before that is used`);
-    } else if (next.time - point.complete_at > LIVE_MS) {
-      this.warn(
-        `warning: the archive fell behind ${span}, and does not know when those changes were made. ` +
-          "To include some of them, name a revision",
-      );
-    }
-    return this.#extended(point, "time", time);
+    const { database } = this;
+    const { first } = this.periods[0]!;
+    // Only wrong clocks give times from before the archive or from the future, so those must not make others ambiguous.
+    const future = nowMs + LIVE_MS;
+    const start = first.time > future ? 0 : Math.min(first.time, first.complete_at);
+    const sql = `${SPANS} WHERE ?1 BETWEEN min(time, complete_at) AND max(time, complete_at, coalesce(next_time, 0))
+      AND ?1 BETWEEN since AND until AND since >= ?2 AND until <= ?3 ORDER BY id`;
+    const found = database.all<Point>(sql, time, start, future).map((point) => this.#extended(point, "time", time));
+    if (found.length > 0 && found[0]!.position === found.at(-1)!.position) return found.at(-1)!;
+    if (found.length > 0) this.#refuseTime(time, "the nodes' clocks went back, and showed it twice", found);
+    const before = this.#lastWhere("time BETWEEN ? AND ?", start, time);
+    if (before === undefined) this.#refuseTime(time, "it begins later", [first]);
+    const after = this.#after(before);
+    const nearest = after ? [before, after] : [before];
+    if (time > future) this.#refuseTime(time, "that is in the future, so check the time zone", nearest);
+    if (!after && time > endOf(before)) this.#refuseTime(time, "it ends earlier", nearest);
+    if (after && after.period !== before.period) this.#refuseTime(time, "it has a gap there", nearest);
+    this.#refuseTime(time, "the changes there have their times from release 0.9, or from wrong clocks", nearest);
+  }
+
+  #refuseTime(time: number, why: string, nearest: readonly Point[]): never {
+    const choices = nearest.slice(0, MAX_CHOICES).map((point) => {
+      const until = point.complete_at > point.time ? `, unchanged until ${formatTime(point.complete_at)}` : "";
+      return `--at ${point.revision}/${point.period} (of ${formatTime(point.time)}${until})`;
+    });
+    this.#refuse(
+      `lacks the exact state at ${formatTime(time)}: ${why}. Name the nearest point: ${choices.join(", or ")}`,
+    );
   }
 
   #atRevision(revision: number, period: string | undefined): Point {

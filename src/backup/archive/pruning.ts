@@ -12,6 +12,16 @@ export interface Retention {
   readonly keepMs?: number | undefined;
 }
 
+/**
+ * Advances the `clock` that the archive has stored. It passes none of the hosts' `clocks`, and runs at most twice as
+ * fast as real time, so that clocks that jump ahead together drop nothing at once.
+ */
+export function retentionAt(clocks: readonly number[], stored: number | null, elapsedMs: number): Retention {
+  const earliest = Math.min(...clocks);
+  const clock = stored === null ? earliest : Math.max(Math.min(earliest, stored + 2 * elapsedMs), stored);
+  return { now: Math.max(...clocks), clock: Math.floor(clock) };
+}
+
 /** `point` is the oldest one that is kept. The versions up to `position` have dropped those that they replace. */
 type Progress = { readonly point: number; readonly position: number };
 type Row = { readonly position: number; readonly name: number; readonly hash: number | null };

@@ -37,6 +37,11 @@ const PRUNING_LEAD = 5000;
 /** A listing pauses after this many keys. */
 const KEYS_PER_STEP = 5000;
 
+/** Marks the times of the versions after a point as exact. See `Point.complete_at`. */
+const COMPLETE_UNTIL_NEXT_VERSION = `
+  UPDATE _points SET complete_at = coalesce((SELECT time FROM _log WHERE position = _points.position + 1), complete_at)
+  WHERE id >= ?`;
+
 /** What the follower knows about a point. */
 export type Stamp = Pick<Point, "revision" | "time" | "complete_at" | "quota">;
 
@@ -53,9 +58,6 @@ export class ArchiveWriter implements Disposable {
   readonly #inode: bigint;
   #position = 0;
   #checksum = 0;
-  /** The last point from before this process, and the latest time that this process has stored since. */
-  readonly #inherited: Pick<Point, "id" | "position">;
-  #latestTime = 0;
   readonly #collections = new Set<string>();
 
   /** Creates the archive if there is none. Throws a `ReportedError`, and then has changed no existing file. */
@@ -84,7 +86,6 @@ export class ArchiveWriter implements Disposable {
       database.checkFormat();
       database.exec(SETTINGS);
       this.#readLast();
-      this.#inherited = this.last ?? { id: 0, position: 0 };
     } catch (error) {
       throw this.#explained(error);
     }
@@ -99,13 +100,18 @@ export class ArchiveWriter implements Disposable {
     try {
       const { id, period, position, quota } = this.last!;
       this.#database.exec("BEGIN IMMEDIATE");
-      for (const version of versions) this.#add(version);
+      for (const [index, version] of versions.entries()) {
+        // The times within a point must ascend, so one ends where the clocks have gone back.
+        const { revision, time } = versions[index - 1] ?? version;
+        if (time > version.time) this.#addPoint(period, { ...stamp, revision, time, complete_at: time });
+        this.#add(version);
+      }
       if (this.#position > position || stamp.quota !== quota) this.#addPoint(period, stamp);
       else {
         const sql = "UPDATE _points SET last_revision = ?, complete_at = ? WHERE id = ?";
         this.#database.run(sql, stamp.revision, stamp.complete_at, id);
       }
-      if (retention && Math.max(this.#latestTime, stamp.time) > retention.now) this.#capTimes(retention.now);
+      if (!versions.some(({ isLate }) => isLate)) this.#database.run(COMPLETE_UNTIL_NEXT_VERSION, id);
       const hasMore = retention !== undefined && prune(this.#database, retention, versions.length + PRUNING_LEAD);
       this.#commit();
       return hasMore;
@@ -210,26 +216,10 @@ export class ArchiveWriter implements Disposable {
   }
 
   #addPoint(period: number, { revision, time, complete_at, quota }: Stamp): void {
-    this.#latestTime = Math.max(this.#latestTime, time);
     this.#database.run(
       "INSERT INTO _points VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, 0)",
       ...[period, this.#position, revision, revision, time, complete_at, quota, this.#checksum],
     );
-  }
-
-  /**
-   * Corrects the times from a jump ahead that has ended. Those of an earlier process stay, because it may be this one
-   * that has started with a wrong clock.
-   */
-  #capTimes(now: number): void {
-    const { id, position } = this.#inherited;
-    this.#database.run("UPDATE _log SET time = ?1 WHERE position > ?2 AND time > ?1", now, position);
-    this.#database.run(
-      "UPDATE _points SET time = min(time, ?1), complete_at = min(complete_at, ?1) WHERE id > ?2 AND time > ?1",
-      ...[now, id],
-    );
-    this.#latestTime = now;
-    this.warn("warning: a clock was ahead, so the changes since then count as made now: check the clocks");
   }
 
   #commit(): void {

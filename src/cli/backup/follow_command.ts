@@ -1,5 +1,6 @@
 // What `backup --follow` does.
 import { Follower } from "../../backup/archive/follower.ts";
+import { formatTime } from "../../backup/archive/times.ts";
 import { ArchiveWriter } from "../../backup/archive/writer.ts";
 import { ReadError } from "../../backup/store_contents.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../system/platform/errors.ts";
@@ -7,12 +8,16 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
 import { EXIT } from "../shared/command.ts";
 import { noteOutages, withLongRunningClient } from "../shared/outages.ts";
-import { abortOnStopSignal } from "../shared/signals.ts";
+import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { type SaveOptions, STANDARD_OUTPUT } from "./save_command.ts";
 import { TaskProgress } from "../shared/progress.ts";
 
 const HOUR_MS = 3_600_000;
+/** How long a stopping follower may catch up. Docker kills it after 10 s. */
+const FINISH_MS = 8000;
+/** A launcher passes on a signal that its whole process group has got, so one stop can arrive twice. */
+const SAME_SIGNAL_MS = 500;
 
 /** Follows the cluster into an archive until a stop signal arrives, and returns the exit code. */
 export async function follow(given: SaveOptions & { keep: string | undefined }, terminal: Terminal): Promise<number> {
@@ -24,8 +29,11 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
   const keepMs = given.keep === undefined ? undefined : parseKeep(given.keep);
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
-  using stop = abortOnStopSignal();
-  return await withLongRunningClient(terminal, given, async (client, { configuration: { cluster } }) => {
+  using stop = stopInTwoSteps();
+  const { finish, signal } = stop;
+  let isFinished = false;
+  let lacking = "some changes";
+  await withLongRunningClient(terminal, given, async (client, { configuration: { cluster } }) => {
     using archive = new ArchiveWriter(file, note);
     const { prefix: followed = prefix } = archive.period ?? {};
     if (followed !== prefix) {
@@ -35,19 +43,37 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
     using _outages = noteOutages(client, terminal);
     using cleanup = new DisposableStack();
     cleanup.defer(client.outages.limit(undefined, (reason) => stop.abort(new ReportedError(`${reason}.`))));
-    const { signal } = stop;
     // Closing ends the requests that are waiting.
     signal.addEventListener("abort", () => client.close());
     try {
-      await new Follower(client, archive, { cluster, prefix, keepMs, signal, note, onProgress: progress.report }).run();
+      const options = { cluster, prefix, keepMs, finish, signal, note, onProgress: progress.report };
+      isFinished = await new Follower(client, archive, options).run();
     } catch (error) {
       if (!(error instanceof ReadError)) throw error;
       const advice = "denied" in error.failure ? "To follow all keys, use a token with --read-all" : "See paxos status";
       throw new ReportedError(`Cannot follow the cluster: ${error.message}. ${advice}.`);
     }
     if (signal.reason instanceof ReportedError) throw signal.reason;
+    if (archive.last) lacking = `the changes after ${formatTime(archive.last.complete_at)}`;
     return EXIT.done;
-  }, { signal: stop.signal });
+  }, { signal: finish });
+  if (isFinished) return EXIT.done;
+  note(`error: stopped before it had caught up, so ${file} may lack ${lacking}. Run this command again to add them.`);
+  return EXIT.unknown;
+}
+
+/** A stop signal aborts `finish`. A second one, or the end of the time for that, aborts `signal`. */
+function stopInTwoSteps(): AbortController & Disposable & { readonly finish: AbortSignal } {
+  const finish = new AbortController();
+  const stop = new AbortController();
+  let firstMs = Infinity;
+  const removeListeners = onStopSignal(() => {
+    firstMs = Math.min(firstMs, performance.now());
+    finish.abort();
+    if (performance.now() - firstMs > SAME_SIGNAL_MS) stop.abort();
+    Deno.unrefTimer(setTimeout(() => stop.abort(), FINISH_MS));
+  });
+  return Object.assign(stop, { finish: finish.signal, [Symbol.dispose]: removeListeners });
 }
 
 /** What is dropped is lost, so `30` must not mean seconds, nor `6m` minutes. */

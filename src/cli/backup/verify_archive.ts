@@ -1,7 +1,7 @@
 // What `verify` does with an archive.
 import { readArchive, UnreadableArchive } from "../../backup/archive/database.ts";
 import { checkArchive, type Delay, delaysOf } from "../../backup/archive/inspection.ts";
-import { describePoint, endOf, LIVE_MS, type PeriodSpan, PointFinder } from "../../backup/archive/points.ts";
+import { describePoint, endOf, type PeriodSpan, PointFinder } from "../../backup/archive/points.ts";
 import { itemsAt } from "../../backup/archive/reader.ts";
 import { formatTime } from "../../backup/archive/times.ts";
 import type { ReadOptions } from "../../backup/item.ts";
@@ -23,7 +23,8 @@ export function verifyArchive(
       const versions = checkArchive(database, periods, onProgress);
       using items = itemsAt(database, point, onProgress);
       const delays = delaysOf(database);
-      const ageMs = Math.max(nowMs - periods.at(-1)!.last.complete_at, 0);
+      const { complete_at } = periods.at(-1)!.last;
+      const ageMs = Math.max(nowMs - complete_at, 0);
       if (json) {
         const counts = { keys: items.count, versions, revision: point.revision, time: utc(point.time) };
         const spans = { age_seconds: ageMs / 1000, periods: periods.map((period) => periodToJson(period, delays)) };
@@ -34,7 +35,8 @@ export function verifyArchive(
       for (const [index, period] of periods.entries()) {
         describePeriod(period, periods[index - 1], delays).forEach(print);
       }
-      print(`age: ${ageMs < LIVE_MS ? "it is up to date" : `it lacks the changes of the last ${roughly(ageMs)}`}`);
+      // Only the cluster knows whether there are later changes.
+      print(`age: ${roughly(ageMs)}; it is complete up to ${formatTime(complete_at)}`);
     });
     return EXIT.done;
   } catch (error) {

@@ -44,7 +44,7 @@ export function printArchivedHistory(
       const next = isOneCluster ? `continue with --before ${versions.at(-1)?.revision}` : "raise --limit";
       if (more) note(`there are older versions: ${next}`);
       if (versions.length === 0) note(`there is no version of ${key}; the views have each item's key as store_key`);
-      const earlier = "; paxos verify shows earlier periods, and where times are late";
+      const earlier = "; paxos verify shows earlier periods";
       note(`${path} has every change from ${formatTime(first.time)} to ${formatTime(endOf(last))}${earlier}`);
     }
     return versions.length > 0 ? EXIT.done : EXIT.no;

@@ -1,4 +1,5 @@
 // Follows the changes of a key or prefix from a listing on: for watches, backups and Consul's transactions.
+import type { ChangesResult } from "../../protocol/requests.ts";
 import type { KeyChange } from "../../store/rows/changes.ts";
 import { revisionOf } from "../../store/steps.ts";
 import { pause } from "../transport/call_timers.ts";
@@ -40,6 +41,8 @@ const TOO_BUSY: Stall = { kind: "stalled", failure: { outcome: "unknown", reason
 export class ChangeCursor {
   /** Whether the last answer left out changes because of its size limit. */
   hasMore = false;
+  /** The times of the instances in the last answer. */
+  times: ChangesResult["times"];
   #clusterId: ChangeSource["clusterId"];
 
   /** The caller has every change up to the revision `position`. */
@@ -105,7 +108,7 @@ export class ChangeCursor {
     if (found.outcome === "gap") return { kind: "gap", oldest: found.oldest };
     if (found.outcome === "refused" && found.cause !== "busy") return { kind: "refused", reason: found.reason };
     if (found.outcome !== "value") return { kind: "stalled", failure: found };
-    [this.position, this.hasMore] = [found.through, found.more ?? false];
+    [this.position, this.hasMore, this.times] = [found.through, found.more ?? false, found.times];
     return { kind: "changes", changes: found.changes };
   }
 }

@@ -52,8 +52,11 @@ function changesJudge(): Judge<ChangesOutcome> {
       return { kind: "inconclusive", value: gap };
     }
     if (response.result !== "changes") return refusedRead(response);
-    const { changes, through, more } = response;
-    return { kind: "final", value: { outcome: "value", changes, through, ...(more && { more }) } };
+    const { changes, through, more, times } = response;
+    return {
+      kind: "final",
+      value: { outcome: "value", changes, through, ...(more && { more }), ...(times && { times }) },
+    };
   };
 }
 

@@ -13,6 +13,8 @@ const MAX_PAUSE_INTERVALS = 64;
  * Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's change of settings goes unnoticed.
  */
 const VALID_INTERVALS = 8;
+/** The error of a peer's time and of a round trip, because heartbeats have whole milliseconds. */
+const ROUNDING_MS = 2;
 
 /**
  * Exchanges periodic `hello` messages with each node's configuration.
@@ -60,6 +62,14 @@ export class Heartbeats {
     return timeMs === undefined ? null : timeMs + this.node.env.now() - this.#received.get(name)!.atMs;
   }
 
+  /** Returns by how much `timeOf` may be behind, which is the round trip of that heartbeat; `null` if unknown. */
+  delayOf(name: string): number | null {
+    const { hello, atMs = 0 } = this.#received.get(name) ?? {};
+    const delayMs = atMs - (hello?.echoMs ?? Infinity) + ROUNDING_MS;
+    // The delay is negative if the peer has echoed the clock of this node's previous process.
+    return delayMs >= 0 ? delayMs : null;
+  }
+
   /** Returns the peer's latest heartbeat even if it has expired; `null` if there is none. */
   last(name: string): Hello | null {
     return this.#received.get(name)?.hello ?? null;
@@ -74,7 +84,7 @@ export class Heartbeats {
   helloTo(name: string): Hello {
     const { options, env, leaseGuard, state } = this.node;
     const { founders, join = false, program } = options;
-    const timeMs = state.hasMachine ? env.wallNow?.() : undefined;
+    const timeMs = state.hasMachine || options.datesChanges ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
     const known = this.of(name);
     const saveMs = this.saveTimes.ownMs;

@@ -65,9 +65,27 @@ export class ClusterTime {
     return leadMs > MIN_AHEAD_MS ? Math.round(leadMs) : undefined;
   }
 
-  /** The median of the members' clocks, or else this node's clock, if it has one. */
+  /**
+   * The time for archives: this node's wall clock, corrected as far as a quorum's clocks prove it wrong. The median
+   * would not do, because a heartbeat that has waited would date a write before its start. It never waits for
+   * heartbeats.
+   */
   get clockMs(): number | undefined {
-    return this.#median() ?? this.node.env.wallNow?.();
+    const { env, peers, state: { members: { quorumSize } } } = this.node;
+    const own = env.wallNow?.();
+    if (own === undefined) return undefined;
+    const later: number[] = [];
+    const earlier: number[] = [];
+    for (const name of peers) {
+      const time = this.heartbeats.timeOf(name);
+      if (time === null) continue;
+      const latest = time + (this.heartbeats.delayOf(name) ?? Infinity);
+      if (time > own) later.push(time);
+      else if (latest < own) earlier.push(latest);
+    }
+    return Math.floor(
+      later.sort((a, b) => b - a)[quorumSize - 1] ?? earlier.sort((a, b) => a - b)[quorumSize - 1] ?? own,
+    );
   }
 
   /**

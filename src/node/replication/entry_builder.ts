@@ -49,6 +49,9 @@ export class EntryBuilder {
       this.node;
     const entry: Draft<Entry> = rest;
     if (state.awaitsUpgrade) entry.version = PROTOCOL_VERSION;
+    // The updates have arrived and are not chosen yet, so this time lies between their start and their answer.
+    const clockMs = this.node.options.datesChanges && (updates ?? rest.expired) ? time.clockMs : undefined;
+    if (clockMs !== undefined) entry.time = clockMs;
     if (updates === undefined) return entry;
     const idleUpTo = idleSessions.cutoff();
     if (idleUpTo !== null) entry.idleUpTo = idleUpTo;

@@ -155,7 +155,10 @@ export const clientResponse: Shape<ClientResponse> = unionOf<
     }, { more: flag }],
     leases: [{ leases: listOf(detailedLease), revision }, { more: flag }],
     updates: [{ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }],
-    changes: [{ changes: listOf(keyChange), through: revision }, { more: flag }],
+    changes: [{ changes: listOf(keyChange), through: revision }, {
+      more: flag,
+      times: listOf(tuple([whole(), whole()])),
+    }],
     gap: [{ oldest: revision }],
     status: [{
       nodeInstanceNumber: whole(),

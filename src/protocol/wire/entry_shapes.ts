@@ -104,5 +104,6 @@ export const entry: Shape<Entry> = recordOf<Entry>("keep", {}, {
   expired: listOf(tuple([storedId, revision])),
   leaseClockMs: whole(),
   now: whole(),
+  time: whole(),
   clusterId: name,
 });

@@ -127,7 +127,7 @@ const change: Shape<Change> = (json) =>
   (Array.isArray(json) ? keyChange : typeof json === "string" ? storedId : storedLease)(json);
 
 export const slice: Shape<Slice> = openRecord(
-  { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },
+  { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change), whole()], 2)) },
   { page: openRecord({ cursor, next: cursor, rows: listOf(row), leases: listOf(storedLease) }) },
 );
 

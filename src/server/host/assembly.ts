@@ -153,6 +153,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     program: VERSION,
     recalls: true,
     logsChanges: true,
+    datesChanges: true,
     showsErrors: options.showsErrors === true,
     hasSecret: secretFile !== undefined,
     sizes,

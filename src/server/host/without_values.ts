@@ -9,7 +9,7 @@ import type { NodeEvent } from "./log.ts";
 
 const SHOWN_OF_ENTRY: readonly string[] = [
   ...["version", "members", "lease", "idleUpTo", "reservedBy"] as const,
-  ...["expired", "leaseClockMs", "now", "clusterId", "skipTo"] as const,
+  ...["expired", "leaseClockMs", "now", "time", "clusterId", "skipTo"] as const,
 ] satisfies (keyof Entry)[];
 
 /** Returns the event with sizes in place of values and arguments; `null` if it is a copy of the state. */

@@ -13,7 +13,7 @@ export type Direction = "sent" | "received";
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
 
 /** The parts of an entry that a master adds to a renewal of its lease. */
-const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
+const RENEWAL_PARTS: readonly string[] = ["lease", "now", "time", "leaseClockMs", "idleUpTo"];
 const PAGE_PARTS: readonly string[] = [...RENEWAL_PARTS, "operations", "reservedBy"];
 
 /**

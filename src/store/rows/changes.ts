@@ -17,8 +17,8 @@ export type KeyChange = Row | Tombstone;
 /** A key or a lease as it was written, a deleted key, or the ID of a lease that is gone. */
 export type Change = KeyChange | StoredLease | string;
 
-/** What an instance has changed, in order. */
-export type InstanceChanges = readonly [instanceNumber: number, changes: readonly Change[]];
+/** What an instance has changed, in order, and the `time` of its entry. Entries of 0.9 have none. */
+export type InstanceChanges = readonly [instanceNumber: number, changes: readonly Change[], time?: number];
 
 /** A place in the sequence of all keys followed by all leases. The empty one is both its start and its end. */
 export type Cursor = "" | `k${string}` | `l${string}`;

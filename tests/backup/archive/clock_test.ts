@@ -1,6 +1,7 @@
 // Clocks that are wrong for a while, on the follower's host and the nodes alike.
-import { ArchiveClock } from "../../../src/backup/archive/cluster_probe.ts";
-import { assertEquals, assertMatch } from "../../assert.ts";
+import { retentionAt } from "../../../src/backup/archive/pruning.ts";
+import { ConfigurationError } from "../../../src/system/platform/errors.ts";
+import { assertEquals, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { SampleArchive } from "./sample.ts";
 
@@ -11,8 +12,6 @@ const DAY_MS = 1440 * MINUTE_MS;
 class Run extends SampleArchive {
   readonly startMs = Date.now() - DAY_MS;
   minute = 0;
-  errorMs = 0;
-  clock = this.#newClock();
 
   constructor() {
     super();
@@ -20,24 +19,20 @@ class Run extends SampleArchive {
     this.list({});
   }
 
-  #newClock(): ArchiveClock {
-    return new ArchiveClock(() => this.startMs + this.minute * MINUTE_MS + this.errorMs, () => this.minute * MINUTE_MS);
-  }
-
-  restart(): void {
-    this.writer[Symbol.dispose]();
-    [this.writer, this.clock] = [this.open(), this.#newClock()];
-  }
-
   pass(minutes: number, errorMs = 0): void {
-    this.errorMs = errorMs;
-    for (const end = this.minute + minutes; this.minute < end;) {
-      const revision = 10 + ++this.minute;
-      const time = this.clock.stamp();
-      const retention = { now: time, clock: this.clock.forPruning(this.writer.pruningClock), keepMs: 60 * MINUTE_MS };
-      const version = { key: "k", revision, time, item: { key: "k", value: `${this.minute}` } };
-      this.writer.append([version], { revision, time, complete_at: time, quota: null }, retention);
-    }
+    for (let count = 0; count < minutes; count++) this.commit([errorMs]);
+  }
+
+  /** Commits one write for each error of the clocks. */
+  commit(errorsMs: readonly number[]): void {
+    const versions = errorsMs.map((errorMs) => {
+      const time = this.startMs + ++this.minute * MINUTE_MS + errorMs;
+      return { key: "k", revision: 10 + this.minute, time, item: { key: "k", value: `${this.minute}` } };
+    });
+    const { revision, time } = versions.at(-1)!;
+    const retention = retentionAt([time], this.writer.pruningClock, versions.length * MINUTE_MS);
+    const stamp = { revision, time, complete_at: time, quota: null };
+    this.writer.append(versions, stamp, { ...retention, keepMs: 60 * MINUTE_MS });
   }
 
   valueAt(minute: number): number {
@@ -50,30 +45,31 @@ class Run extends SampleArchive {
 }
 
 for (const [direction, errorMs] of [["ahead", 40 * DAY_MS], ["behind", -40 * DAY_MS]] as const) {
-  systemTest(`an archive neither restores newer data nor prunes early if a clock is briefly ${direction}`, () => {
-    using run = new Run();
-    run.pass(10);
-    run.pass(5, errorMs);
-    run.pass(10);
-    assertEquals([5, 12, 20].map((minute) => run.valueAt(minute)), [5, errorMs > 0 ? 10 : 12, 20]);
-    assertEquals(run.oldest, 1);
-    run.pass(75);
-    assertEquals(run.oldest, 40);
-  });
-
-  systemTest(`a follower that restarts while the clock is ${direction} drops nothing early, and prunes later`, () => {
-    using run = new Run();
-    run.pass(10);
-    run.pass(2, errorMs);
-    run.restart();
-    run.pass(3, errorMs);
-    run.restart();
-    run.pass(10);
-    assertEquals([5, 13, 20].map((minute) => run.valueAt(minute)), [5, errorMs > 0 ? 10 : 12, 20]);
-    run.valueAt(13);
-    assertMatch(run.warnings[0]!, errorMs > 0 ? /fell behind/ : /a clock has jumped/);
-    assertEquals(run.oldest, 1);
-    run.pass(75);
-    assertEquals(run.oldest, 40);
-  });
+  systemTest(
+    `an archive refuses only the times at which all clocks were far ${direction}, and prunes nothing early`,
+    () => {
+      using run = new Run();
+      run.pass(10);
+      run.pass(5, errorMs);
+      run.pass(10);
+      assertEquals([5, 9, 16, 20].map((minute) => run.valueAt(minute)), [5, 9, 16, 20]);
+      assertThrows(() => run.valueAt(12), ConfigurationError, "wrong clocks");
+      assertEquals(run.oldest, 1);
+      run.pass(75);
+      assertEquals(run.oldest, 40);
+    },
+  );
 }
+
+systemTest("a time that the clocks have shown twice is refused, also if they went back within one commit", () => {
+  using run = new Run();
+  run.pass(10);
+  run.commit([0, 0, -5 * MINUTE_MS, -5 * MINUTE_MS, 0, 0]);
+  run.pass(5);
+  assertEquals([7, 15, 18].map((minute) => run.valueAt(minute)), [7, 15, 18]);
+  for (const minute of [8, 11]) assertThrows(() => run.valueAt(minute), ConfigurationError, "showed it twice");
+});
+
+systemTest("one wrong clock does not advance the time from which --keep counts", () => {
+  for (const stored of [null, 1000]) assertEquals(retentionAt([40 * DAY_MS, 2000], stored, 600).clock, 2000);
+});

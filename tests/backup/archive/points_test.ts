@@ -1,3 +1,5 @@
+import { readArchive } from "../../../src/backup/archive/database.ts";
+import { delaysOf } from "../../../src/backup/archive/inspection.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import { ConfigurationError } from "../../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../../assert.ts";
@@ -40,10 +42,14 @@ systemTest("each restore point has the values of its time, despite gaps, new clu
       archive.writer = archive.open();
     }
     assert(cutoffMs > 0 && cluster > 0);
-    for (const { at, time, values } of states.filter(({ time, isFinal }) => time >= cutoffMs || isFinal)) {
-      for (const point of [at, `@${time / 1000}`, `@${(time + 999) / 1000}`]) {
-        assertEquals(archive.read(point), itemsOf(values), `seed ${seed} at ${point}`);
-      }
+    for (const [index, { at, time, values, isFinal }] of states.entries()) {
+      if (time < cutoffMs && !isFinal) continue;
+      const read = (point: string) => assertEquals(archive.read(point), itemsOf(values), `seed ${seed} at ${point}`);
+      read(at);
+      read(`@${time / 1000}`);
+      const later = `@${(time + 999) / 1000}`;
+      if (states[index + 1]?.at.split("/")[1] === at.split("/")[1]) read(later);
+      else assertThrows(() => archive.read(later), ConfigurationError, "lacks the exact state");
     }
   }
 });
@@ -62,23 +68,34 @@ systemTest("pruning leaves no trace of a deleted key in the file, and keeps an o
   assertEquals(/ann@|born/.test(new TextDecoder().decode(Deno.readFileSync(archive.path))), false);
 });
 
-systemTest("a time at which the archive lagged or has a gap selects the previous restore point, with a warning", () => {
+systemTest("a time in a gap, among late versions or outside the archive is refused with the nearest points", () => {
   using archive = new SampleArchive();
   assertThrows(() => archive.read(), ConfigurationError, "no point yet");
   archive.list({ k: "listed" });
-  archive.time += 60_000;
+  archive.isLate = true;
   archive.write({ k: "late" });
+  [archive.time, archive.isLate] = [archive.time + 60_000, false];
+  archive.write({ k: "exact" });
   [archive.time, archive.revision] = [archive.time + 60_000, 1000];
   archive.list({ k: "after the gap" });
-  const expected = { 1: /^using revision 10 /, 30: /fell behind/, 90: /has a gap/, 500: /ends at/ };
-  for (const [index, [seconds, warning]] of Object.entries(expected).entries()) {
-    assertEquals(archive.read(secondsIn(+seconds))[0]!.value, ["listed", "listed", "late", "after the gap"][index]);
-    assertMatch(archive.warnings[0]!, warning);
+  const expected = { 1: "listed", 2: "late", 62.999: "late", 63: "exact", 124: "after the gap" };
+  for (const [seconds, value] of Object.entries(expected)) {
+    assertEquals([archive.read(secondsIn(+seconds))[0]!.value, archive.warnings.length], [value, 1]);
   }
+  const nearest = {
+    0: /begins later.*: --at 10\/1 \([^)]*\)\.$/,
+    1.5: /from release 0\.9.*: --at 10\/1 .*, or --at 20\/1 /,
+    90: /has a gap.*: --at 30\/1 .*, or --at 1010\/2 /,
+    124.001: /ends earlier.*: --at 1010\/2 /,
+  };
+  for (const [seconds, error] of Object.entries(nearest)) {
+    assertMatch(assertThrows(() => archive.read(secondsIn(+seconds)), ConfigurationError).message, error);
+  }
+  assertEquals(archive.read("latest")[0]!.value, "after the gap");
+  assertEquals(readArchive(archive.path, delaysOf).map(({ from, to }) => [from - START, to - START]), [[1000, 2000]]);
   const refused = {
-    [secondsIn(0)]: "begins after",
     "@99999999999999999999": "in the future",
-    "500": "lacks revision 500. Name a time, or a revision from 10 to 20, or 1010 to 1010",
+    "500": "lacks revision 500. Name a time, or a revision from 10 to 30, or 1010 to 1010",
     "1011": "lacks revision",
     "20260201": "as a revision or a time",
     [START]: "as a revision or a time",

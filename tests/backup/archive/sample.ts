@@ -24,6 +24,8 @@ export class SampleArchive implements Disposable {
   writer = this.open();
   revision = 0;
   time = START;
+  /** Whether new versions count as dated by their arrival, like those of 0.9. */
+  isLate = false;
 
   open(): ArchiveWriter {
     return new ArchiveWriter(this.path, (text) => this.warnings.push(text));
@@ -41,7 +43,8 @@ export class SampleArchive implements Disposable {
   write(...transactions: Values[]): void {
     const versions = transactions.flatMap((values) => {
       const { revision, time } = this.#advance();
-      return Object.entries(values).map(([key, value]) => ({ key, revision, time, item: itemOf(key, value) }));
+      const when = { revision, time, isLate: this.isLate };
+      return Object.entries(values).map(([key, value]) => ({ key, ...when, item: itemOf(key, value) }));
     });
     this.writer.append(versions, this.#stamp());
   }

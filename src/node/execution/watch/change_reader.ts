@@ -17,6 +17,9 @@ export const MAX_SCANNED = 10_000;
 /** What examining a change counts towards the answer budget. */
 const SCAN_UNITS = 10;
 
+/** The size of an instance and its time as JSON. */
+const TIME_BYTES = 32;
+
 /** Soft limit on the total length of the values in an answer to `watch`, in UTF-16 units. */
 const MAX_UPDATE_UNITS = 8_000;
 
@@ -119,12 +122,14 @@ export class ChangeReader {
   #collect(target: Target, after: number, records: Records, last: number): ChangesResult | GapResult {
     const { budget, budget: { allowance } } = this.node.execution;
     const changes: KeyChange[] = [];
+    const times: [instanceNumber: number, time: number][] = [];
     let bytes = 0;
     let scanned = 0;
     let previous = after;
     const answer = (through: number): ChangesResult => {
       budget.spend(bytes + SCAN_UNITS * scanned);
-      return { result: "changes", changes, through: Math.max(through, after), ...(through < last && { more: true }) };
+      const optional = { ...(times.length > 0 && { times }), ...(through < last && { more: true }) };
+      return { result: "changes", changes, through: Math.max(through, after), ...optional };
     };
     for (const [record] of records) {
       if (isSkip(record)) {
@@ -140,6 +145,10 @@ export class ChangeReader {
         if (matches(target, change[0])) {
           changes.push(change);
           bytes += changeBytes(change);
+          if (record[2] !== undefined && times.at(-1)?.[0] !== record[0]) {
+            times.push([record[0], record[2]]);
+            bytes += TIME_BYTES;
+          }
         }
         if (bytes + SCAN_UNITS * scanned <= allowance) continue;
         // The watcher asks again for the rest.

@@ -101,7 +101,7 @@ export class Subscriptions {
   }
 
   /** Call this for each instance that has changed something, in order. */
-  notify([instanceNumber, changes]: InstanceChanges): void {
+  notify([instanceNumber, changes, ...time]: InstanceChanges): void {
     const found = new Map<Watched, KeyChange[]>();
     const note = (watched: Watched | undefined, change: KeyChange) => {
       if (watched !== undefined) found.get(watched)?.push(change) ?? found.set(watched, [change]);
@@ -116,7 +116,7 @@ export class Subscriptions {
     }
     for (const [watched, matching] of found) {
       if (watched.changedAt.push(instanceNumber) > MAX_REMEMBERED) watched.knownFrom = watched.changedAt.shift()! + 1;
-      this.#wake(watched, instanceNumber, [instanceNumber, matching]);
+      this.#wake(watched, instanceNumber, [instanceNumber, matching, ...time]);
     }
   }
 
