@@ -3,6 +3,7 @@
 // A backup does not record its time, but some rows show a time that the cluster had reached. Only what must have been
 // due by then is moved. A pending timer of the machine's own never is, because its time is part of the ID by which a
 // command cancels it. Kept answers stay too, because an early expiry could run a command twice.
+import { timeInId } from "../machine/actions/ids.ts";
 import { MAX_BACKOFF_MS, nextToken } from "../machine/actions/lifecycle.ts";
 import { type Action, isRunning } from "../machine/actions/rows.ts";
 import { nextMultiple, periodOf } from "../machine/timers/recurrences.ts";
@@ -10,7 +11,7 @@ import { actionOfResult, paddedTime, TIME_DIGITS, timeOf } from "../machine/time
 import { MAX_CLAIM_MS } from "../machine/actions/worker_protocol.ts";
 
 /** A smaller lead may be the error of this host's clock, and is soon over. */
-const MIN_LEAD_MS = 60_000;
+export const MIN_LEAD_MS = 60_000;
 /** An operator skips one run with each cancel. A recurrence that is more periods ahead shows a wrong clock. */
 const MAX_SKIPPED_RUNS = 100;
 const DAY_MS = 86_400_000;
@@ -76,11 +77,10 @@ export class ClockCorrection {
   }
 }
 
-function hasBegun({ state, left, attempts }: Action): boolean {
+export function hasBegun({ state, left, attempts }: Action): boolean {
   return state !== "pending" || left < attempts;
 }
 
-/** Reads the time in an action's ID, a UUID of version 7. */
-function scheduledAt({ id }: Action): number {
-  return /^[\da-f]{8}-[\da-f]{4}-7/.test(id) ? parseInt(id.slice(0, 8) + id.slice(9, 13), 16) : 0;
+function scheduledAt(action: Action): number {
+  return action.scheduledAt ?? timeInId(action.id);
 }

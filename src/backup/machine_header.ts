@@ -4,7 +4,9 @@ import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine
 import { headerOf } from "../machine/program.ts";
 import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
 import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
-import { DROPPED_KEY } from "../machine/timers/timer_rows.ts";
+import { QUEUE_PREFIX } from "../machine/actions/rows.ts";
+import { SHARED_PREFIX } from "../machine/actions/shared_claims.ts";
+import { DROPPED_KEY, HOLD_PREFIX, SALT_KEY } from "../machine/timers/timer_rows.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import type { RunningMachine } from "../store/snapshot.ts";
 import type { Backup, Item, Items } from "./item.ts";
@@ -21,10 +23,12 @@ export function isBookkeeping(key: string): boolean {
 
 /**
  * Returns whether a restore must delete this key if its source lacks it: a recurrence would run twice, a layout would
- * describe other items, and a kept answer would confirm a command whose effect is gone.
+ * describe other items, a kept answer would confirm a command whose effect is gone, and the others describe the source's
+ * actions and timers.
  */
 export function isTiedToState(key: string): boolean {
-  return isRecurrenceKey(key) || key === LAYOUT_KEY || key.startsWith(IDEMPOTENCY_PREFIX);
+  return isRecurrenceKey(key) || key === LAYOUT_KEY || key === SALT_KEY ||
+    [IDEMPOTENCY_PREFIX, QUEUE_PREFIX, SHARED_PREFIX, HOLD_PREFIX].some((prefix) => key.startsWith(prefix));
 }
 
 /** Returns the machine that a header names; `null` for any other item. */

@@ -11,6 +11,7 @@ import { FAILED_PREFIX, MACHINE_PREFIX as key } from "../machine/machine_keys.ts
 import { valueBytes } from "../store/sizes.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { isClosedBy, parseClosedHeader, parseLayout, versionIn } from "../machine/deploys/layout.ts";
+import { ACTION_PREFIX } from "../machine/actions/rows.ts";
 import { timerOf } from "../machine/timers/timer_calls.ts";
 import { withoutVersion } from "../machine/timers/timer_rows.ts";
 import {
@@ -22,10 +23,17 @@ import {
   withoutIndexRows,
 } from "./machine_header.ts";
 import type { Item, Items } from "./item.ts";
-import { joinWithStore, orThrow, ReadError, type StoredItem } from "./store_contents.ts";
+import { clusterTime, joinWithStore, orThrow, ReadError, type StoredItem } from "./store_contents.ts";
 import { isWorkKey, type RestoredWork, restoredWork } from "./restored_work.ts";
 
 type RunningMachineInfo = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
+
+export interface HoldOptions {
+  /** Whether to hold all work, even if the source is from this cluster. */
+  readonly holdActions?: boolean;
+  /** The ID of the cluster that the source is from. */
+  readonly savedBy?: string | undefined;
+}
 
 const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
   `use paxos restore with --overwrite --delete. With --prefix ${key}, that leaves other keys alone`;
@@ -65,18 +73,35 @@ export class MachineRestore implements AsyncDisposable {
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
-  /** Returns the items to write instead of the source. */
-  prepare(source: Items, { timeAheadMs = 0 }: Pick<StatusResult, "timeAheadMs">, holdActions: boolean): Items {
-    this.work = restoredWork(source, { now: Date.now() + timeAheadMs, holdActions, warn: this.warn });
-    return withoutIndexRows(this.work);
+  /**
+   * Closes the machine, and returns the items to write instead of the source. Call `check` first. Throws a `ReadError`
+   * on failure, or if the items conflict with stored ones, unless it `replaces` those.
+   */
+  async prepare(source: Items, replaces: boolean, { holdActions, savedBy }: HoldOptions): Promise<Items> {
+    const isOwn = savedBy !== undefined && savedBy === this.client.clusterId;
+    const { version, file } = this.#running;
+    const workNow = async (warn: (text: string) => void): Promise<RestoredWork> =>
+      restoredWork(source, {
+        now: await clusterTime(this.client, this.call),
+        holds: isOwn && !holdActions ? "due" : "all",
+        migrates: (file?.version ?? version) > versionIn(this.#header)!,
+        salt: isOwn ? undefined : null,
+        warn,
+      });
+    using preview = replaces ? undefined : await workNow(() => {});
+    await this.close(preview && withoutIndexRows(preview));
+    // Timers and actions can run until the machine is closed, so only now is it known which must be held.
+    const items = withoutIndexRows(this.work = await workNow(this.warn));
+    if (!replaces) await this.#refuseMerge(items);
+    return items;
   }
 
   /**
-   * Returns whether the stored key is replaced without `--overwrite`. An unfinished restore may have written the same
-   * actions and timers with other times, or without a hold.
+   * Returns whether the stored key is replaced without `--overwrite`. An action may differ in its progress and its
+   * hold, and an unfinished restore may have written the same timers with other times.
    */
   mayReplace(key: string): boolean {
-    return isBookkeeping(key) || (this.isPartial && isWorkKey(key));
+    return isBookkeeping(key) || key.startsWith(ACTION_PREFIX) || (this.isPartial && isWorkKey(key));
   }
 
   /**
@@ -90,7 +115,7 @@ export class MachineRestore implements AsyncDisposable {
     this.#formerVersion = this.#stored === null ? 0 : recorded ?? this.#running.version;
     // Check a running machine before closing it, so that a refusal does not stop it. One that a killed restore left in
     // `comparing` is checked later.
-    if (added && (this.isDryRun || versionIn(this.#stored) !== null)) await this.#refuseMerge(added);
+    if (added && versionIn(this.#stored) !== null) await this.#refuseMerge(added);
     if (this.isDryRun) return;
     this.beforeClosing?.();
     const sent = await this.#send([], this.#closedHeader(this.isPartial ? "restoring" : "comparing"));
@@ -100,7 +125,6 @@ export class MachineRestore implements AsyncDisposable {
     if (sent.outcome !== "chosen") {
       throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
     }
-    if (added) await this.#refuseMerge(added);
   }
 
   async txn(steps: readonly KvStep[]): Promise<KvWriteOutcome> {
@@ -145,12 +169,13 @@ export class MachineRestore implements AsyncDisposable {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of joinWithStore(source, this.client, { ...this.call, prefix: key })) {
-      const isUnfinishedWork = this.mayReplace(old.key) && !isBookkeeping(old.key);
+      const isUnfinishedWork = this.isPartial && isWorkKey(old.key) && !isBookkeeping(old.key);
       if (item === undefined && (isTiedToState(old.key) || isUnfinishedWork)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
       if (item === undefined && mayConvertTimers && isFailureWithArgument(old)) throw refusal;
-      if (this.mayReplace(old.key)) continue;
-      if (old.key !== key && old.value !== item?.value) throw refusal;
+      if (isBookkeeping(old.key) || isUnfinishedWork) continue;
+      const isSame = item !== undefined && (old.value === item.value || old.key.startsWith(ACTION_PREFIX));
+      if (old.key !== key && !isSame) throw refusal;
       stored++;
     }
     const missing = Iterator.from(source.items()).filter((item) => item.key.startsWith(key) && !isBookkeeping(item.key))

@@ -9,8 +9,7 @@ import { isSameContent, pickAttributes, storedBytes } from "../store/rows/row.ts
 import { isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { firstMachineItem } from "./machine_header.ts";
-import type { MachineRestore } from "./machine_restore.ts";
-import { actionOf, isRunnable } from "./restored_work.ts";
+import type { HoldOptions, MachineRestore } from "./machine_restore.ts";
 import { Spool } from "./spool.ts";
 import { commonPrefix, describeStore, joinWithStore, lookUp, type StoredItem } from "./store_contents.ts";
 
@@ -29,11 +28,10 @@ export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create
  */
 export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
 
-export interface PlanOptions extends CallOptions {
+export interface PlanOptions extends CallOptions, HoldOptions {
   readonly overwrite: boolean;
   /** Delete the keys with this prefix that the input lacks. */
   readonly deletePrefix?: string;
-  readonly holdActions?: boolean;
 }
 
 export class Plan implements Disposable {
@@ -103,20 +101,18 @@ export const fingerprintOf: (value: string) => number = crc32;
 export async function planWrites(
   client: PaxosClient,
   source: Items,
-  { overwrite, deletePrefix, holdActions = false, ...options }: PlanOptions,
+  { overwrite, deletePrefix, holdActions = false, savedBy, ...options }: PlanOptions,
   onProgress?: OnProgress,
   restore?: MachineRestore,
 ): Promise<Plan> {
   let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix);
-  const status = await describeStore(client, first, options);
-  let { usage, machine } = status;
+  let { usage, machine } = await describeStore(client, first, options);
   const header = machine && firstMachineItem(source);
   if (machine && header && restore) {
     const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
     restore.check(machine, header, layout);
-    source = restore.prepare(source, status, holdActions);
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
-    await restore.close(replaces ? undefined : source);
+    source = await restore.prepare(source, replaces, { holdActions, savedBy });
     // Commands or a migration may have run since the first read.
     ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
     ({ usage, machine = machine } = await describeStore(client, first, options));
@@ -134,7 +130,6 @@ export async function planWrites(
     const action = item.key === header?.key ? "same" : actionFor(item, old, mayReplace);
     plan.add([action, item, old?.revision]);
     if (!WRITES.includes(action)) continue;
-    if (header && old && actionOf(old)?.held && isRunnable(actionOf(item))) plan.problem ??= RELEASES_ACTIONS;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
     plan.problem ??= problemWith(item);
   }
@@ -198,8 +193,6 @@ export async function replanChanges(
   return decided;
 }
 
-const RELEASES_ACTIONS = "it would release actions that the cluster holds: add --hold-actions, " +
-  "and release them afterwards if they should run";
 const REMOVE_KEYS = "remove keys from the file or the cluster";
 
 function tooFull(bytes: number, quota: number): string {

@@ -39,7 +39,7 @@ export function readSavedStore(
     const problem = mismatch(backup, machine, model);
     if (problem !== null) throw new ConfigurationError(`Cannot load ${path}: ${problem}.`);
     const now = options.now ?? archived?.point.time ?? Math.floor(statSync(path).mtimeMs);
-    work = restoredWork(backup, { ...options, now, warn: console.warn });
+    work = restoredWork(backup, { now, holds: options.holdActions ? "all" : "nothing", warn: console.warn });
     const revision = revisionAt(0);
     const rows = Array.from(
       withoutIndexRows(work).items(),

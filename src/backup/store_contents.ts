@@ -64,13 +64,21 @@ export async function describeStore(
   client: PaxosClient,
   { node }: StorePage,
   options: CallOptions,
-): Promise<Pick<StatusResult, "usage" | "machine" | "timeAheadMs">> {
+): Promise<Pick<StatusResult, "usage" | "machine">> {
   const brief = await client.status(node, { ...options, ...BRIEF_STATUS });
   const found = brief?.machine === undefined ? brief : await client.status(node, options);
   if (found !== null) return found;
   // If the node has stopped or paused, a read outlasts that and finds one that answers.
   node = orThrow(await client.kv.get(client.probeKey, { ...options, keysOnly: true })).node;
   return await statusOrThrow(client, node, options);
+}
+
+/** Returns the time by which a cluster runs its timers, because this host's clock may be wrong. Throws a `ReadError`. */
+export async function clusterTime(client: PaxosClient, options: CallOptions): Promise<number> {
+  const { node } = orThrow(await client.kv.get(client.probeKey, { ...options, keysOnly: true }));
+  const { timeAheadMs = 0 } = await statusOrThrow(client, node, options);
+  const { clockMs = Date.now() } = await statusOrThrow(client, node, { ...options, ...BRIEF_STATUS });
+  return clockMs + timeAheadMs;
 }
 
 /** Asks a node that has just answered a read. Throws a `ReadError`. */

@@ -10,7 +10,7 @@ import { REAL_HOST, statePath } from "../system/storage/state_store.ts";
 import { loadNextMachine, readSource } from "./recovery/source.ts";
 import { localFiles } from "./recovery/survivors.ts";
 import { AT } from "./backup/open_input.ts";
-import { describeActions, HOLD_ACTIONS, warnIfAheadOfClock } from "./backup/repeats.ts";
+import { describeHolds, HOLD_ACTIONS, warnIfAheadOfClock } from "./backup/repeats.ts";
 import { TaskProgress } from "./shared/progress.ts";
 import { withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
@@ -50,7 +50,7 @@ export const recover: Command = command(
       "backup gets the quota recorded there, or a larger one if the data needs it. If you run this command as root, " +
       "the state directory keeps its owner.",
       "With the state files of a majority of the members, no acknowledged write is lost. Otherwise, writes that are " +
-      "newer than the surviving copy are. Old state files are kept. Fencing tokens and ETags continue above the old ones.",
+      "newer than the surviving copy are, and the actions that may have run since are held. Old state files are kept. Fencing tokens and ETags continue above the old ones.",
       "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from, or a vote whose effect is unknown.",
     ],
     examples: {
@@ -103,22 +103,13 @@ export const recover: Command = command(
       using source = readSource({ ...search, from, local, writtenAt, next, keepsVote });
       const { survivor } = source;
       progress.clear();
-      if (holdActions && source.actions === undefined) {
-        throw new UsageError(
-          "--hold-actions needs --from with a backup. With a state file, stop the workers, recover, " +
-            "and then restore a backup of the new cluster with --hold-actions --overwrite --delete",
-        );
-      }
       const replaced = local.map(({ state }) => state);
       const state = recoveredState(survivor, { name, address, nowMs, above: highest, replaced });
       for (const line of source.report) print(line);
       if (from.length > 0 && newest !== undefined && newest.state.instanceNumber > source.instanceNumber) {
         print(`${newest.path} is newer, at instance ${newest.state.instanceNumber}: to use it, leave out --from`);
       }
-      for (const line of describeActions(source.actions ?? [], config, isDryRun)) note(line);
-      if (source.mayLackWrites && source.actions === undefined && survivor.snapshot.runs !== undefined) {
-        note("if the state machine has actions, workers will run those in this copy, even if they have run since");
-      }
+      for (const line of describeHolds(source.work, config, isDryRun)) note(line);
       const earlier = newest?.state.predecessors?.[0]?.[1];
       if (earlier) note(`${newest!.path} stems from a recovery, which had the old cluster up to instance ${earlier}`);
       warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);

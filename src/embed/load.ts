@@ -9,8 +9,8 @@ import type { MachineInstance } from "./run_options.ts";
  * returns it. `at` selects the point like `paxos restore --at`, so a number is a revision.
  *
  * The machine's clock is `now`, or else the time of the point or the modification time of the backup. No timer runs
- * before `setTime`. With `holdActions`, `claimActions` gets none of the backup's actions until `.timers.retry` releases
- * them.
+ * before `setTime`. Nothing is held by default, because no worker can reach the machine. With `holdActions`, the
+ * backup's actions, and those that its timers schedule, are held until `.timers.retry` releases them.
  *
  * @throws {Error} If the file is invalid or does not fit the machine, if a migration or an index fails, or if an item
  * does not fit a schema or a unique index.

@@ -32,6 +32,18 @@ export interface CommandPlace {
    * @internal
    */
   readonly random?: () => number;
+  /**
+   * The ID of the cluster. It keeps apart the IDs that equal timers of two clusters derive for their actions.
+   *
+   * @internal
+   */
+  readonly clusterId?: string | undefined;
+  /**
+   * Set if a restore has held the timer or migration, so that all that it schedules is held.
+   *
+   * @internal
+   */
+  readonly isHeld?: boolean;
 }
 
 /** The property of a machine without a cluster that holds the place of its next call. */

@@ -10,7 +10,7 @@ import { counted } from "../../system/platform/counted.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
-import { advancePastBackup, describeActions, HOLD_ACTIONS } from "./repeats.ts";
+import { advancePastBackup, describeHolds, HOLD_ACTIONS } from "./repeats.ts";
 import { type Given, timeoutMs } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { CONNECTION, EXIT, QUIET } from "../shared/command.ts";
@@ -82,12 +82,13 @@ export class LoadCommand implements ReadOptions, Disposable {
       await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn, catchSignals);
       const refuse = (reason: string): number => report.stopped({ outcome: "refused", reason }, false);
       try {
-        using plan = await planWrites(client, source, { ...options, holdActions }, onCompared, machine);
+        const holding = { holdActions, savedBy: origin.cluster_id };
+        using plan = await planWrites(client, source, { ...options, ...holding }, onCompared, machine);
         if (plan.problem !== null) return refuse(plan.problem);
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);
-        report.actions = machine.work?.actions ?? [];
-        for (const line of describeActions(report.actions, this.given.config, this.given["dry-run"])) warn(line);
+        report.work = machine.work;
+        for (const line of describeHolds(report.work, this.given.config, isDryRun)) warn(line);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
         let objection: string | null = null;

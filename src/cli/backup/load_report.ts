@@ -4,7 +4,7 @@ import { counted } from "../../system/platform/counted.ts";
 import { textField } from "../shared/listing.ts";
 import type { LoadListener } from "../../backup/load.ts";
 import type { Action, Change } from "../../backup/plan.ts";
-import type { ActionCounts } from "../../backup/restored_work.ts";
+import type { WorkCounts } from "../../backup/restored_work.ts";
 
 export interface Wording {
   /** Such as "the backup". */
@@ -28,7 +28,7 @@ export class LoadReport implements LoadListener {
   unchanged = 0;
   /** Keys that were left as they are for a reason that is no failure. */
   kept = 0;
-  actions: readonly ActionCounts[] = [];
+  work: WorkCounts | undefined;
   #skipped = 0;
   readonly #counts: Record<string, number> = { create: 0, replace: 0, delete: 0 };
   readonly #named: string[] = [];
@@ -97,11 +97,12 @@ export class LoadReport implements LoadListener {
   }
 
   toJson(): Record<string, unknown> {
-    const actions = this.actions.map(({ name, runnable, held }) => ({
+    const actions = (this.work?.actions ?? []).map(({ name, runnable, held }) => ({
       name,
       runnable_count: runnable,
       held_count: held,
     }));
+    const timers = [...this.work?.timers ?? []].map(([name, held]) => ({ name, held_count: held }));
     return {
       dry_run: this.isDryRun,
       created_count: this.#counts.create,
@@ -110,6 +111,7 @@ export class LoadReport implements LoadListener {
       unchanged_count: this.unchanged,
       skipped_count: this.#skipped + this.kept,
       ...(actions.length > 0 && { actions }),
+      ...(timers.length > 0 && { timers }),
     };
   }
 

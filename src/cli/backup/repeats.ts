@@ -1,5 +1,5 @@
 // Keeps fencing tokens and actions from repeating after `restore`, `kv import` and `recover`.
-import type { ActionCounts } from "../../backup/restored_work.ts";
+import type { WorkCounts } from "../../backup/restored_work.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
 import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
@@ -52,24 +52,25 @@ export function warnIfAheadOfClock(instance: number, nowMs: number, remedy: stri
   );
 }
 
-export const HOLD_ACTIONS = { "hold-actions": "let no worker run the file's actions until you release them" } as const;
+export const HOLD_ACTIONS = {
+  "hold-actions": "hold all of the file's actions and timers, as in another cluster, and not only those that are due",
+} as const;
 
-export function describeActions(
-  actions: readonly ActionCounts[],
-  config: string | undefined,
-  isDryRun = false,
-): string[] {
-  const [runnable, held] = (["runnable", "held"] as const).map((kind) =>
-    actions.filter((counts) => counts[kind] > 0).map((counts) => `${counts[kind]} ${counts.name}`).join(", ")
-  );
+/** Says what is held, and how to release it. */
+export function describeHolds(work: WorkCounts | undefined, config: string | undefined, isDryRun = false): string[] {
+  const actions = (work?.actions ?? []).filter(({ held }) => held > 0).map(({ name, held }) => `${held} ${name}`);
+  const timers = [...work?.timers ?? []].map(([name, count]) => `${count} ${name}`);
   const line = (command: string): string => withProgramName(commandLine(`machine ${command} --state held`, { config }));
-  const lines = held === "" ? [] : isDryRun ? [`these actions would be held, so no worker would get them: ${held}`] : [
-    `these actions are held, so no worker will get them: ${held}`,
-    `to list them: ${line("actions")}`,
-    `to release them: ${line("retry --all")}`,
+  const [are, will] = isDryRun ? ["would be", "would"] : ["are", "will"];
+  const lines: string[] = [];
+  if (actions.length > 0) lines.push(`these actions ${are} held, so no worker ${will} get them: ${actions.join(", ")}`);
+  if (timers.length > 0) {
+    lines.push(`these timers ${will} run, but the actions that they lead to ${will} be held: ${timers.join(", ")}`);
+  }
+  return lines.length === 0 ? [] : [
+    ...lines,
+    `to list the held actions: ${line("actions")}`,
     `to cancel them: ${line("cancel --all")}`,
+    `to release all that is held: ${line("retry --all")}`,
   ];
-  const warning = `warning: workers will run these actions, even if they have run since the backup: ${runnable}. ` +
-    "The option --hold-actions prevents that";
-  return runnable === "" ? lines : [warning, ...lines];
 }

@@ -175,7 +175,7 @@ export const retry: Command = command({
   options: { ...OPTIONS, "as NAME": "run this command or action instead, in any state by default", ...COMMON },
   help: [
     "A failed action gets all its attempts again. Without --state, actions that pause after a failed attempt " +
-    "run now too. With --state held, those that a restore has held are released.",
+    "run now too. With --state held, the actions and timers that a restore has held are released.",
   ],
   examples: { "paxos machine retry sendMail": "all failed actions of that name" },
 }, (given, terminal) => change("retried", given, terminal, given.as));
@@ -187,7 +187,7 @@ export const cancel: Command = command({
   options: { ...OPTIONS, ...COMMON },
   help: [
     "This cannot be undone. If an action is running, its side effect may still happen, but its result is dropped. " +
-    "The ID of a recurring command's timer cancels only that run.",
+    "The ID of a recurring command's timer cancels only that run. With --state held, it deletes only actions.",
   ],
   examples: { "paxos machine cancel sendMail --state all": "also the mails that have yet to be sent" },
 }, (given, terminal) => change("cancelled", given, terminal));

@@ -1,5 +1,5 @@
 // Chooses the data for a recovery, and describes what it has and what it may lack.
-import type { ActionCounts } from "../../backup/restored_work.ts";
+import type { WorkCounts } from "../../backup/restored_work.ts";
 import { machine } from "../../machine/machine.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
@@ -10,6 +10,7 @@ import { type Conversion, type ConversionOptions, convert } from "../../system/s
 import { newestFirst, type NewestState, newestState } from "../../system/storage/legacy/newest_state.ts";
 import { COLLECTION, type NextMachine } from "../../system/storage/legacy/opaque_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
+import { holdWorkIn } from "./recovered_work.ts";
 import { type FoundFile, isIntact, readSurvivor, type Search } from "./survivors.ts";
 
 export interface Source extends Disposable {
@@ -19,8 +20,8 @@ export interface Source extends Disposable {
   readonly report: readonly string[];
   /** Whether acknowledged writes may be missing. */
   readonly mayLackWrites: boolean;
-  /** Only a backup has them. Those of a state file are not known before its log is applied. */
-  readonly actions?: readonly ActionCounts[];
+  /** What a state machine holds, unless nothing is lost. */
+  readonly work: WorkCounts | undefined;
 }
 
 export interface SourceOptions extends Search, Pick<ConversionOptions, "next" | "keepsVote"> {
@@ -41,13 +42,13 @@ export function readSource(options: SourceOptions): Source {
       files.push(found);
       continue;
     }
-    const { instanceNumber, actions, [Symbol.dispose]: dispose } = found;
+    const { instanceNumber, work, [Symbol.dispose]: dispose } = found;
     if (from.length > 1 || next !== undefined || keepsVote) {
       dispose();
       throw new UsageError(`${path} is no state file, so it goes with no other --from, and no --node or --keep-vote`);
     }
     const report = [lossReport(found.path, instanceNumber)];
-    return { survivor: found, instanceNumber, report, mayLackWrites: true, actions, [Symbol.dispose]: dispose };
+    return { survivor: found, instanceNumber, report, mayLackWrites: true, work, [Symbol.dispose]: dispose };
   }
   if (files.some(({ state }) => state.instanceNumber > 0 || state.acceptor.acceptedValue !== null)) {
     return fromFiles(ofOneCluster(files, options), options);
@@ -85,13 +86,20 @@ function fromFiles(files: readonly FoundFile[], options: SourceOptions): Source 
   const newest = newestState(files);
   const { file: { path, state, segments }, vote, missing } = newest;
   try {
-    const survivor = convert(state, vote, segments, { ...options, emptyMachine });
-    const report = reportOf(newest, survivor, options);
     const { instanceNumber } = state;
+    let work: WorkCounts | undefined;
+    const survivor = convert(state, vote, segments, {
+      ...options,
+      emptyMachine,
+      mustHold: missing.length > 0 || options.holdActions === true,
+      holdWork: (converted) => work = holdWorkIn(converted, instanceNumber, options),
+    });
+    const report = reportOf(newest, survivor, options);
     return {
       survivor,
       instanceNumber,
       report,
+      work,
       mayLackWrites: missing.length > 0 || survivor.keptVote !== undefined,
       [Symbol.dispose]() {},
     };

@@ -3,7 +3,7 @@ import { readIfArchive } from "../../backup/archive/reader.ts";
 import { readAs } from "../../backup/import/formats.ts";
 import { fileInput } from "../../backup/input.ts";
 import type { Backup, OnProgress } from "../../backup/item.ts";
-import { type ActionCounts, restoredWork } from "../../backup/restored_work.ts";
+import type { WorkCounts } from "../../backup/restored_work.ts";
 import { segmentNames } from "../../node/log/segment.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
@@ -18,6 +18,7 @@ import type { StoredFile } from "../../system/storage/legacy/stored_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
 import { segmentDirectory, SegmentStore } from "../../system/storage/segment_files.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
+import { recoveredWork } from "./recovered_work.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
 export interface FoundFile extends StoredFile {
@@ -27,7 +28,7 @@ export interface FoundFile extends StoredFile {
 
 export interface FoundBackup extends Survivor, Disposable {
   readonly path: string;
-  readonly actions: readonly ActionCounts[];
+  readonly work: WorkCounts | undefined;
 }
 
 export interface Search {
@@ -131,11 +132,11 @@ export function readSurvivor(
 function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, search: Search): FoundBackup {
   using owned = new DisposableStack();
   const { source, origin } = owned.use(backup);
-  const work = origin.backup_machine ? owned.use(restoredWork(backup, { ...search, now: Date.now() })) : null;
+  const work = origin.backup_machine ? owned.use(recoveredWork(backup, origin.cluster_id, search)) : undefined;
   const contents = work ? { ...work, source, origin } : backup;
   const survivor = survivorOfBackup(contents, writtenAt(origin.instance ?? 0), search);
   const kept = owned.move();
-  return { path: source, ...survivor, actions: work?.actions ?? [], [Symbol.dispose]: () => kept.dispose() };
+  return { path: source, ...survivor, work, [Symbol.dispose]: () => kept.dispose() };
 }
 
 /** Returns the state file of any node, or how it is damaged. */

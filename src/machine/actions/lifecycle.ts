@@ -11,27 +11,25 @@
 // | claimed                | The handler succeeds                         | recording, ended | `complete`      |
 // | recording              | The result's command takes effect            | ended            | `endRecording`  |
 // | pending, failed        | An operator retries it                       | pending          | `retryAction`   |
-// | held                   | An operator releases it                      | pending          | `releaseHold`   |
+// | held                   | An operator releases it                      | pending, failed  | `releaseHold`   |
 // | any without a claim    | An operator gives it another name            | pending, held    | `renameAction`  |
 // | any                    | A command or an operator cancels it          | ended            | `cancelAction`  |
 //
-// A command creates a pending action, and a restore may create a held one. "Lapsed" is running or suspect after the
-// claim's time. "Claimed" is any state in which the worker's token is still current, which includes lapsed and
-// abandoned. A recording action has only a timer with its result, which can wait for a migration or for space, or fail
-// and be retried, without repeating the side effect.
+// A command creates a pending action, and a restore or a timer that it has held creates a held one. "Lapsed" is running
+// or suspect after the claim's time. "Claimed" is any state in which the worker's token is still current, which includes
+// lapsed and abandoned. A recording action has only a timer with its result, which can wait for a migration or for
+// space, or fail and be retried, without repeating the side effect.
 //
 // Two properties follow (C18 in safety.md). Every action ends or waits for an operator, because each claim uses up an
 // attempt that only `release` gives back. A cancelled action has no effect afterwards, because no row of it remains.
 import { CLAIM_MS } from "./worker_protocol.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { Keys, Program } from "../program.ts";
-import { actionOfResult, KEPT_PREFIX, resultKey, withVersion } from "../timers/timer_rows.ts";
+import { actionOfResult, KEPT_PREFIX, removeHold, resultKey, withVersion } from "../timers/timer_rows.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
 import { isUntried, MAX_SHARED, sharedKey, writeShared } from "./shared_claims.ts";
 import type { RetryPolicy } from "./declaration.ts";
-import { Random } from "../define/random.ts";
-import type { CommandPlace } from "../../store/state_machine.ts";
 import { fromJson } from "../../common/json.ts";
 import { refusalOf } from "../run/machine_errors.ts";
 
@@ -176,19 +174,8 @@ export function cancelAction(keys: Keys, id: string): boolean {
   if (timerId === null) return false;
   const rows = [TIMER_PREFIX + timerId, KEPT_PREFIX + timerId].filter((key) => keys.peek(key) !== null);
   for (const key of [...rows, RESULT_PREFIX + id]) keys.set(key, null);
+  removeHold(keys, timerId);
   return rows.length > 0;
-}
-
-const hex = (number: number, digits: number): string => (number % 16 ** digits).toString(16).padStart(digits, "0");
-
-/**
- * Returns a UUID of version 7. After the time, it has the place of the call, so that actions queue up as they were
- * scheduled. The rest tells clusters apart, which may use one account of the other service.
- */
-export function actionId({ instanceNumber, position, now }: CommandPlace, count: number, call: string): string {
-  const time = hex(Math.max(Math.floor(now), 0), 12);
-  const rest = hex(count, 4) + hex(new Random(instanceNumber, fnv1a(call)).below(2 ** 32), 8);
-  return `${time.slice(0, 8)}-${time.slice(8)}-7${hex(instanceNumber, 3)}-8${hex(position, 3)}-${rest}`;
 }
 
 export function newAction(id: string, at: number, call: string, { attempts, retryMs }: RetryPolicy): Action {

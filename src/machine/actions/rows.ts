@@ -39,7 +39,9 @@ export interface ActionRecord {
   readonly token: string;
   /** Why the last attempt has failed. */
   readonly error?: string | undefined;
-  /** Set by a restore, so that no worker claims the action until an operator releases it. */
+  /** When a timer has scheduled it. The ID of any other action has that time. */
+  readonly scheduledAt?: number;
+  /** Set after a restore, so that no worker claims the action until an operator releases it. */
   readonly held?: true | undefined;
 }
 

@@ -94,7 +94,7 @@ export function createProgram(catalog: Catalog): Program {
       const first = unlisted ? catalog.open(keys, unlisted, "unavailable") : catalog.open(keys, keys.unlisted?.[0]);
       const collectionsAt = (position: number): object =>
         position === 0 || keys.unlisted === undefined ? first : catalog.open(keys, keys.unlisted[position]);
-      const timers = timersOf(keys, catalog, names.commands, place);
+      const timers = timersOf(keys, catalog, names.commands, place, command.kind === "timer" ? command.key : null);
       const echoed = catalog.echoedFields;
       const result = handlers.command(collectionsAt, command, place, { timers, ...(echoed && { [ECHOED]: echoed }) });
       echoed?.check(keys);

@@ -6,7 +6,8 @@ import { storedNameOf } from "../define/declaration.ts";
 import { encodeKey } from "../define/key_encoding.ts";
 import { toJson } from "../define/plain_json.ts";
 import { standaloneOf } from "../define/standalone.ts";
-import { actionId, newAction } from "../actions/lifecycle.ts";
+import { actionId } from "../actions/ids.ts";
+import { newAction } from "../actions/lifecycle.ts";
 import { withoutUndefined } from "../run/call.ts";
 import { addAction } from "../actions/rows.ts";
 

@@ -1,5 +1,5 @@
 // Finds the rows that a call of `.timers` may select, from its cursor on.
-import { endOfDue, KEPT_PREFIX } from "./timer_rows.ts";
+import { endOfDue, HOLD_PREFIX, KEPT_PREFIX } from "./timer_rows.ts";
 import { ACTION_PREFIX, idIn, QUEUE_PREFIX, queueOf } from "../actions/rows.ts";
 import type { Item, Keys } from "../program.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
@@ -23,7 +23,7 @@ export function* candidates(keys: Keys, selection: Selection, now: number, isQue
   for (const prefix of [TIMER_PREFIX, ACTION_PREFIX, FAILED_PREFIX, KEPT_PREFIX]) {
     const hasActions = prefix === ACTION_PREFIX;
     if (kind !== undefined && (kind === "action") !== hasActions) continue;
-    if (state !== "all" && !hasActions && (state === "failed") === (prefix === TIMER_PREFIX)) continue;
+    if (!hasActions && !mayHaveState(keys, prefix, state)) continue;
     const mayUseQueues = id === undefined &&
       (isQuery ? state !== "all" && kind !== undefined : state === "failed");
     if (mayUseQueues && isInQueues && prefix === TIMER_PREFIX) continue;
@@ -31,12 +31,17 @@ export function* candidates(keys: Keys, selection: Selection, now: number, isQue
       yield* queued(keys, { ...selection, after: isInQueues ? after : "" }, now);
       continue;
     }
-    const isTimed = isQuery && id === undefined && prefix === TIMER_PREFIX && state !== "all";
-    if (isTimed && state !== "pending" && state !== "waiting") continue;
+    const isTimed = isQuery && id === undefined && prefix === TIMER_PREFIX;
     const start = isTimed && state === "pending" ? endOfDue(prefix, now) : prefix + (id ?? "");
     const end = id !== undefined ? `${start}\0` : isTimed && state === "waiting" ? endOfDue(prefix, now) : null;
     for (const [key, value] of rowsIn(keys, start, end ?? endOfPrefix(prefix), after)) yield [key, value, key];
   }
+}
+
+/** Returns whether any of the timers under a prefix may be in a state. */
+function mayHaveState(keys: Keys, prefix: string, state: string): boolean {
+  if (state === "held") return keys.scan(HOLD_PREFIX, endOfPrefix(HOLD_PREFIX), 1).length > 0;
+  return state === "all" || (prefix === TIMER_PREFIX ? ["pending", "waiting"] : ["failed"]).includes(state);
 }
 
 function* rowsIn(keys: Keys, start: string, end: string, after: string): Generator<Item> {

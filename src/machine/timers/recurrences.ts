@@ -2,7 +2,7 @@
 // a replica schedules the next run from the store alone, whatever its own build declares.
 import { endOfPrefix } from "../../common/key_order.ts";
 import type { Keys, Periods } from "../program.ts";
-import { paddedTime, RECURRING_PREFIX, timeOf } from "./timer_rows.ts";
+import { type Hold, HOLD_PREFIX, holdOf, paddedTime, RECURRING_PREFIX, removeHold, timeOf } from "./timer_rows.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import type { MaintenanceCall } from "../../store/operations.ts";
 import { maintenanceCall } from "../run/maintenance_updates.ts";
@@ -28,20 +28,26 @@ export function periodOf(id: string): number | null {
   return Number(RECURRING_ID.exec(id)?.[1]) || null;
 }
 
-/** Deletes a timer. If its command recurs, schedules the next run. */
-export function endTimer(keys: Keys, key: string, now: number): void {
+/**
+ * Deletes a timer, and leaves its mark. If its command recurs, schedules the next run. That gets the mark too unless
+ * this run has taken effect, because it will then do this run's work.
+ */
+export function endTimer(keys: Keys, key: string, now: number, takesEffect = false): void {
   keys.set(key, null);
   const id = key.slice(TIMER_PREFIX.length);
   const recurrence = recurrenceOf(keys, id);
   if (recurrence === null) return;
   const [name, everyMs] = recurrence;
-  schedule(keys, name, everyMs, nextMultiple(everyMs, Math.max(now, timeOf(id))));
+  const hold = holdOf(keys, id);
+  const at = nextMultiple(everyMs, Math.max(now, timeOf(id)));
+  schedule(keys, name, everyMs, at, takesEffect && hold === "once" ? null : hold);
 }
 
 /** Makes the stored recurrences match the declared ones. Writes nothing if they do. */
 export function setRecurrences(keys: Keys, periods: Periods, now: number): void {
   const unscheduled = new Map(periods);
   const overdue = new Map<string, number>();
+  const holds = new Map<string, Hold | null>();
   for (const [key, id] of keys.scan(RECURRING_PREFIX, endOfPrefix(RECURRING_PREFIX))) {
     const name = key.slice(RECURRING_PREFIX.length);
     const hasTimer = keys.get(TIMER_PREFIX + id) !== null;
@@ -51,9 +57,10 @@ export function setRecurrences(keys: Keys, periods: Periods, now: number): void 
     if (hasTimer && timeOf(id) <= now) overdue.set(name, timeOf(id));
     keys.set(key, null);
     keys.set(TIMER_PREFIX + id, null);
+    holds.set(name, removeHold(keys, id));
   }
   for (const [name, everyMs] of unscheduled) {
-    schedule(keys, name, everyMs, overdue.get(name) ?? nextMultiple(everyMs, now));
+    schedule(keys, name, everyMs, overdue.get(name) ?? nextMultiple(everyMs, now), holds.get(name) ?? null);
   }
 }
 
@@ -61,10 +68,11 @@ export function nextMultiple(everyMs: number, after: number): number {
   return (Math.floor(after / everyMs) + 1) * everyMs;
 }
 
-function schedule(keys: Keys, name: string, everyMs: number, at: number): void {
+function schedule(keys: Keys, name: string, everyMs: number, at: number, hold: Hold | null): void {
   const id = `${paddedTime(at)}-every-${everyMs}-${name}`;
   keys.set(TIMER_PREFIX + id, JSON.stringify([name]));
   keys.set(RECURRING_PREFIX + name, id);
+  if (hold !== null) keys.set(HOLD_PREFIX + id, hold);
 }
 
 /** Returns the call that makes the stored recurrences match the declared ones; `null` if they do. */

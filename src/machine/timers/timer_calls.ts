@@ -4,7 +4,18 @@ import { tryParse } from "../../common/json.ts";
 import type { Item, Keys, Program } from "../program.ts";
 import { candidates } from "./candidates.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
-import { ALL_TIMERS, DROPPED_KEY, KEPT_PREFIX, pageOf, timeOf, withoutVersion, withVersion } from "./timer_rows.ts";
+import {
+  ALL_TIMERS,
+  DROPPED_KEY,
+  holdOf,
+  KEPT_PREFIX,
+  MIGRATION,
+  pageOf,
+  removeHold,
+  timeOf,
+  withoutVersion,
+  withVersion,
+} from "./timer_rows.ts";
 import { FAILED_PREFIX, LAYOUT_KEY, TIMER_PREFIX } from "../machine_keys.ts";
 import { parseLayout } from "../deploys/layout.ts";
 import { stateVersion } from "./timer_versions.ts";
@@ -55,7 +66,7 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
   if ((id ?? state) === undefined) {
     throw invalidArgument(`give the "id" of a timer, or a "state": ${STATES.join(", ")}`);
   }
-  const { timers, after } = select(keys, options, now);
+  const { timers, after } = select(keys, withoutHeldTimers(options), now);
   // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
   const cancelled = timers.filter((timer) => id !== undefined || !isNextRun(keys, timer));
   for (const timer of cancelled) {
@@ -63,6 +74,7 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
     else if (timer.state === "failed") deleteFailure(keys, timer);
     else endTimer(keys, TIMER_PREFIX + timer.id, now);
     endRecording(keys, timer.id);
+    removeHold(keys, timer.id);
   }
   if ((id ?? name) === undefined && (state === "failed" || state === "all")) keys.set(DROPPED_KEY, null);
   return { cancelled: cancelled.length, after };
@@ -85,7 +97,9 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
   if (as !== undefined && (id ?? name) === undefined) {
     throw invalidArgument('"as" needs the "id" or "name" of the timers');
   }
-  const { timers, after } = select(keys, options, now);
+  const releases = state === "held" && (as ?? version) === undefined;
+  const { timers, after } = select(keys, releases ? options : withoutHeldTimers(options), now);
+  if (releases && (id ?? name) === undefined) removeHold(keys, MIGRATION);
   if (version !== undefined) {
     if (as !== undefined) throw invalidArgument('"as" gives timers the current version: leave out "version"');
     return { retried: stateVersion(keys, timers, version), after };
@@ -110,7 +124,8 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
         if (reason === null) retried++;
         else if (skipped.length < MAX_SKIPPED) skipped.push({ id: action.id, reason });
       }
-    } else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
+    } else if (releases) retried += Number(removeHold(keys, timer.id) !== null);
+    else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
       deleteFailure(keys, timer);
       const sameCall = JSON.stringify([timer.call[0], ...timer.call.slice(1)]);
       keys.set(TIMER_PREFIX + timer.id, as === undefined ? sameCall : redirected(timer, as, program));
@@ -129,6 +144,11 @@ function resume(keys: Keys, action: Action, now: number, { id, state }: Options)
   if (id === undefined && state !== "held") return false;
   releaseHold(keys, action, now);
   return true;
+}
+
+/** A held timer repeats no side effect by itself, so the state `held` selects it only to list or release it. */
+function withoutHeldTimers(options: Options): Options {
+  return options.state === "held" ? { ...options, kind: "action" } : options;
 }
 
 function deleteFailure(keys: Keys, { id }: Timer): void {
@@ -171,9 +191,8 @@ function select(keys: Keys, options: Options, now: number, limit?: number): Page
   let after: string | undefined;
   for (const row of pageOf(candidates(keys, options, now, limit !== undefined))) {
     const timer = timerOf(row, now, shared);
-    if ((state === "all" || timer.state === state) && (name === undefined || timer.call[0] === name)) {
-      timers.push(timer);
-    }
+    const hasState = state === "all" || timer.state === state || (state === "held" && holdOf(keys, timer.id) !== null);
+    if (hasState && (name === undefined || timer.call[0] === name)) timers.push(timer);
     after = row[2];
     if (timers.length === limit) break;
   }

@@ -2,7 +2,7 @@
 // starts with its time.
 import type { DueTimer, Write } from "../../store/operations.ts";
 import { fromJson, tryParse } from "../../common/json.ts";
-import type { Item } from "../program.ts";
+import type { Item, Keys } from "../program.ts";
 import { FAILED_PREFIX, MACHINE_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import type { Rows } from "../run/workspace.ts";
 
@@ -18,6 +18,19 @@ export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
  */
 export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
 
+/**
+ * Followed by a timer's ID, it marks a timer that a restore has held. The timer runs, but the actions and timers that
+ * it schedules are held too. The value is a `Hold`.
+ */
+export const HOLD_PREFIX = `${MACHINE_PREFIX}.held/`;
+/** Takes the place of a timer's ID in the mark of the migration that follows a restore. */
+export const MIGRATION = "migration";
+/** In a recovered cluster, holds the ID of the original one, so that timers derive the same IDs for their actions. */
+export const SALT_KEY = `${MACHINE_PREFIX}.salt`;
+
+/** Whether a mark ends with its timer, or passes on to the next run of a recurring command. */
+export type Hold = "once" | "every run";
+
 export const TIME_DIGITS = 15;
 const RESULT_MARK = "-result-";
 
@@ -26,6 +39,17 @@ const PAGE_LENGTH = 200_000;
 
 export function timeOf(id: string): number {
   return Number(id.slice(0, TIME_DIGITS)) || 0;
+}
+
+export function holdOf(keys: Keys, id: string): Hold | null {
+  return keys.peek(HOLD_PREFIX + id) as Hold | null;
+}
+
+/** Removes the mark of a timer, and returns it. */
+export function removeHold(keys: Keys, id: string): Hold | null {
+  const hold = holdOf(keys, id);
+  if (hold !== null) keys.set(HOLD_PREFIX + id, null);
+  return hold;
 }
 
 export function paddedTime(at: number): string {

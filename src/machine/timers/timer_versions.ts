@@ -125,7 +125,7 @@ export class TimerCall {
 // existed at such a switch can be of any earlier version, so it is unknown whether they need a conversion that is added
 // to `calls` later.
 
-const REVISION_IN_ID = /\/\d+-(\d{16})-\d+$/;
+const REVISION_IN_ID = /\/\d+-(\d{16})-\d+(?:-[\da-f-]{36})?$/;
 
 /** Unlike `get`, this returns the revision too. */
 export function rowIn(keys: Keys, key: string): Item | undefined {

@@ -1,4 +1,4 @@
-import { paddedTime, TIME_DIGITS, withVersion } from "./timer_rows.ts";
+import { HOLD_PREFIX, paddedTime, removeHold, SALT_KEY, TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import type { DeployRecord, Keys } from "../program.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
@@ -9,8 +9,9 @@ import type { Timers } from "../define/collection_types.ts";
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
 import { parseCommands } from "../define/calls.ts";
 import { withoutUndefined } from "../run/call.ts";
-import { ACTION_PREFIX, addAction } from "../actions/rows.ts";
-import { actionId, cancelAction, endRecording, newAction } from "../actions/lifecycle.ts";
+import { type Action, ACTION_PREFIX, addAction } from "../actions/rows.ts";
+import { actionId, derivedId } from "../actions/ids.ts";
+import { cancelAction, endRecording, newAction } from "../actions/lifecycle.ts";
 import type { Catalog } from "../define/catalog.ts";
 import { checkScheduled } from "./timer_checks.ts";
 
@@ -18,18 +19,21 @@ const padded = (number: number, digits: number): string => String(number).padSta
 
 /**
  * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
- * `versionOf` returns the version of a new timer's call, and the deploy record, which says whether the timer's row must
- * state that version.
+ * `timerKey` is set if the call is a timer. `versionOf` returns the version of a new timer's call, and the deploy
+ * record, which says whether the timer's row must state that version.
  */
 export function timersOf(
   keys: Keys,
   catalog: Catalog,
   commands: readonly string[],
   place: CommandPlace,
+  timerKey: string | null,
   versionOf?: () => Readonly<{ version: number; deploy: DeployRecord | undefined }>,
 ): Timers {
-  const { instanceNumber, position, now } = place;
+  const { instanceNumber, position, now, isHeld, clusterId = "" } = place;
   let count = 0;
+  const derive = (name: string, argument: unknown): string | null =>
+    timerKey && derivedId(timerKey, count, [keys.peek(SALT_KEY) ?? clusterId, name, argument]);
   // A migration schedules calls of its own version, which the build's schemas need not describe.
   const check = (name: string, call: string): unknown => versionOf ?? checkScheduled(catalog.calls, name, call);
   return {
@@ -48,17 +52,29 @@ export function timersOf(
         const call = timerCall(name, argument, [name], version);
         check(name, call);
         let id: string;
-        do id = actionId(place, count++, call); while (keys.get(ACTION_PREFIX + id) !== null);
-        keys.atomically(() => addAction(keys, newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy)));
+        do {
+          id = derive(name, argument) ?? actionId(place, count, call);
+          count++;
+        } while (keys.get(ACTION_PREFIX + id) !== null);
+        const action: Action = {
+          ...newAction(id, Math.max(Math.ceil(at), Math.floor(now)), call, policy),
+          ...(timerKey !== null && { scheduledAt: Math.floor(now) }),
+          ...(isHeld && { held: true }),
+        };
+        keys.atomically(() => addAction(keys, action));
         return id;
       }
       const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
       check(name, value);
       const time = paddedTime(Math.max(Math.ceil(at), now + 1));
+      // The time and revision change if this call runs again after a restore, so its actions derive their IDs from this.
+      const origin = timerKey === null ? "" : `-${derive(name, null)}`;
       for (;;) {
-        const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
+        const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}${origin}`;
         // A restored timer may come from a cluster that has used this instance number too.
         if (keys.get(TIMER_PREFIX + id) !== null) continue;
+        // The mark comes first, because the command may catch an error of the second write.
+        if (isHeld) keys.set(HOLD_PREFIX + id, "once");
         keys.set(TIMER_PREFIX + id, value);
         return id;
       }
@@ -71,6 +87,7 @@ export function timersOf(
         if (existed || keys.get(TIMER_PREFIX + id) === null) return;
         keys.set(TIMER_PREFIX + id, null);
         endRecording(keys, id);
+        removeHold(keys, id);
         existed = true;
       });
       return existed;

@@ -287,7 +287,7 @@ Deno.test("a restore that holds actions converts batch claims into one row per a
   post.begin({ count: 2 });
   const { store, now } = post.cluster.node("A").state;
   const items = store.rows.list.map(([key, value]) => ({ key, value }));
-  using work = restoredWork({ count: items.length, items: () => items }, { now, warn() {}, holdActions: true });
+  using work = restoredWork({ count: items.length, items: () => items }, { now, warn() {}, holds: "all" });
   const rows = [...work.items()];
   assert(!rows.some(({ key }) => key.includes(".claims/")));
   const states = rows.flatMap(({ key, value }) =>

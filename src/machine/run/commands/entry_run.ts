@@ -267,13 +267,13 @@ export class EntryRun {
 
   /** Runs the call. Returns `null` if it first needs a reservation. */
   #call(call: SingleCall): Output | null {
-    const { instanceNumber, options } = this.parts.node;
+    const { instanceNumber, options, state: { clusterId } } = this.parts.node;
     this.reserves = this.job.mayReserve && this.#lacksReservation(call, this.#started[0]?.[0]);
     if (this.reserves) return null;
     this.#running = call;
     this.#started.push([call, this.#usedMs]);
     options.callGuard?.starts("command", call.text);
-    const place = { instanceNumber, position: this.#position, now: this.job.now, random: this.#random };
+    const place = { instanceNumber, position: this.#position, now: this.job.now, random: this.#random, clusterId };
     const output = this.#speculation.run(call, place, this.#callMs);
     this.#running = undefined;
     return output;

@@ -10,6 +10,7 @@ import { endRecording } from "../../actions/lifecycle.ts";
 import { runBound } from "../../deploys/bound_calls.ts";
 import type { Program } from "../../program.ts";
 import { endTimer } from "../../timers/recurrences.ts";
+import { removeHold } from "../../timers/timer_rows.ts";
 import { builtInOf, runBuiltIn } from "../built_ins.ts";
 import { callOf } from "../call.ts";
 import { type Rows, Workspace } from "../workspace.ts";
@@ -22,8 +23,10 @@ export function runCommand(program: Program, keys: Workspace, given: SingleCall,
   const call = callOf(given);
   const builtIn = builtInOf(call);
   if (given.kind === "timer") {
-    endTimer(keys, given.key, place.now);
-    endRecording(keys, given.key.slice(TIMER_PREFIX.length));
+    const id = given.key.slice(TIMER_PREFIX.length);
+    endTimer(keys, given.key, place.now, true);
+    endRecording(keys, id);
+    if (removeHold(keys, id) !== null) place = { ...place, isHeld: true };
   }
   const run = (text: string): string | undefined =>
     program.command(keys, text === given.text ? given : { ...given, text }, place);

@@ -30,6 +30,9 @@ export interface ConversionOptions {
   readonly next?: NextMachine | undefined;
   /** Whether a vote with an unknown effect is stored under a key. Otherwise it stops the conversion. */
   readonly keepsVote?: boolean;
+  /** Holds a machine's actions and timers. It is called with `mustHold`, and if the vote is kept and so is lost. */
+  readonly holdWork?: (state: MachineState) => void;
+  readonly mustHold?: boolean;
 }
 
 export interface Conversion extends Survivor {
@@ -51,7 +54,7 @@ export function convert(
   stored: StoredState,
   vote: StoredEntry | null,
   files: Files,
-  { emptyMachine, next, keepsVote = false }: ConversionOptions,
+  { emptyMachine, next, keepsVote = false, holdWork, mustHold = false }: ConversionOptions,
 ): Conversion {
   const { instanceNumber, snapshot: old, log, predecessors = [] } = stored;
   const opaque = isOpaque(old, next) ? storeOpaque(old, next) : null;
@@ -78,7 +81,7 @@ export function convert(
   const isBinding = hasUpdates || vote?.machineVersion !== undefined;
   const entry = isBinding || vote?.expired !== undefined ? vote : null;
   // A large store that needs no change is copied one segment at a time.
-  if (log !== undefined && entry === null && !(runs !== undefined && hasStoredIndexes(log, files))) {
+  if (log !== undefined && entry === null && !(runs !== undefined && (mustHold || hasStoredIndexes(log, files)))) {
     const segments = () => segmentNames(log).values().map((name) => files.read(log.directory, name));
     return { ...common, snapshot, log, segments };
   }
@@ -101,6 +104,7 @@ export function convert(
     }
   }
   if (runs !== undefined) dropStoredIndexes(contents, instanceNumber);
+  if (runs !== undefined && (mustHold || keptVote !== undefined)) holdWork?.(state);
   const segments = [...pagesOf(contents)];
   return {
     ...common,
