@@ -1,6 +1,6 @@
-// Reads times as people type or paste them. A wrong guess could restore a later point than was meant, so anything that
-// has two readings is refused.
-import { ignoreErrors, UsageError } from "../../system/platform/errors.ts";
+// Reads times as people type or paste them. A wrong guess could restore a later point than was meant, so a time must
+// state its offset from UTC. The runtime cannot supply one: it misreads `TZ`, and its rules for zones get out of date.
+import { UsageError } from "../../system/platform/errors.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -12,68 +12,61 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^w(eeks?)?$/, 7 * DAY_MS],
 ];
 const MONTHS = "january february march april may june july august september october november december".split(" ");
-const WEEKDAY = /\b(mon|tues?|wed(nes)?|thu(rs?)?|fri|sat(ur)?|sun)(day)?\b/i;
-const CLOCK =
-  /(?:\b|(?<=\d)T)(\d\d?)(?=:\d\d| ?[ap]\.?m\b)(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?(?: ?([ap])\.?m\b\.?)?(Z\b|[+-][\d:]+)?/i;
-const OFFSET = /^(?:Z|UTC|GMT)?(?:([+-])([01]?\d)(?::?([0-5]\d))?)?$/i;
-const FORMS = "write it like '2027-02-01 09:10', 2027-02-01T08:10:00Z, 'yesterday 17:00' or '10m ago'";
+
+const WEEKDAY = "(?:(?<weekday>mon|tue|wed|thu|fri|sat|sun)[a-z]* )?";
+const YEAR = String.raw`(?<year>\d{4})`;
+const MONTH = "(?<month>[a-z]{3,9})";
+const DAY = String.raw`(?<day>\d\d?)`;
+const CLOCK = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
+const TIME = `${CLOCK}(?: ?(?<half>[ap])m)?`;
+const ZONE = String.raw`(?: ?(?<zone>[a-z+-][\w/:+-]*))?`;
+const FORMS: readonly RegExp[] = [
+  // ISO 8601, most logs, and systemd
+  String.raw`${WEEKDAY}${YEAR}[-/](?<month>\d\d?)[-/]${DAY}[T ]${TIME}${ZONE}`,
+  // HTTP, mail, and the logs of web servers
+  `${WEEKDAY}${DAY}[ /]${MONTH}[ /]${YEAR}[ :]${TIME}${ZONE}`,
+  // `date`, Git, and JavaScript
+  `${WEEKDAY}${MONTH} ${DAY} ${TIME}${ZONE} ${YEAR}`,
+  `${WEEKDAY}${MONTH} ${DAY} ${TIME} ${YEAR}${ZONE}`,
+  `${WEEKDAY}${MONTH} ${DAY}(?: ${YEAR})? ${TIME}${ZONE}`,
+  `(?:today |(?<yesterday>yesterday) )?${TIME}${ZONE}`,
+].map((form) => new RegExp(`^${form}$`, "i"));
+const OFFSET = /^(?=.)(?:Z|UTC|GMT)?(?:([+-])(0?\d|1[0-4])(?::?(00|30|45))?)?$/i;
+const EXAMPLES = "write it like 2027-02-01T08:10Z, '2027-02-01 09:10 +01:00' or '10m ago'";
 
 type Refuse = (why: string) => never;
-/** Returns how far a time zone is ahead of UTC at a moment, in milliseconds. */
-type Zone = (unixMs: number) => number;
+type Fields = Readonly<Record<string, string | undefined>>;
 
-const localZone: Zone = (unixMs) => -new Date(unixMs).getTimezoneOffset() * MINUTE_MS;
-
-/** Formats a time in this host's time zone, in a form that `parseTime` reads. */
+/** Formats a time in UTC, in a form that `parseTime` reads. */
 export function formatTime(unixMs: number): string {
-  const offset = localZone(unixMs);
-  if (Number.isNaN(offset)) return `@${unixMs / 1000}`;
-  const zone = offset === 0 ? "Z" : (offset < 0 ? "-" : "+") + new Date(Math.abs(offset)).toISOString().slice(11, 16);
-  return new Date(unixMs + offset).toISOString().replace("Z", zone);
+  return new Date(unixMs).toJSON() ?? `@${unixMs / 1000}`;
 }
 
-/** Returns Unix milliseconds. Without a zone, the time is this host's. Throws a `UsageError`. */
+/** Returns Unix milliseconds. Throws a `UsageError`. */
 export function parseTime(given: string, nowMs: number): number {
   const refuse: Refuse = (why) => {
     throw new UsageError(`${JSON.stringify(given)} does not name one time: ${why}`);
   };
-  const text = given.normalize("NFKC").trim().replace(/[\u2010-\u2015\u2212]/g, "-");
-  if (text.length > 100) refuse(FORMS);
+  if (given.length > 100) refuse(EXAMPLES);
+  const text = given.normalize("NFKC").trim().replace(/[\u2010-\u2015\u2212]/g, "-").replace(/,?\s+/g, " ");
   if (/^@\d+(\.\d+)?$/.test(text)) return Math.floor(1000 * Number(text.slice(1)));
-  if (/\sago$/i.test(text)) return nowMs - lengthOf(text.slice(0, -"ago".length), refuse);
+  if (/ ago$/i.test(text)) return nowMs - lengthOf(text.slice(0, -"ago".length), refuse);
+  if (/(^| )\d\d?:\d\d-\d/.test(text)) refuse("it may be a range, so name its start, or put a space before the offset");
 
-  const compact = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)?(?=Z|[+-]|$)/;
-  if (compact.test(text)) return parseTime(text.replace(compact, "$1-$2-$3 $4:$5:$6").replace(/:(?=\D|$)/, ""), nowMs);
+  // JavaScript and Go print the zone's name after its offset.
+  const withoutName = text.replace(/(?<=[+-]\d{4}) (\(.*\)|[A-Z]{3,5})$/, "");
+  const fields: Fields = FORMS.map((form) => form.exec(withoutName)).find(Boolean)?.groups ?? refuse(EXAMPLES);
+  const [offset, sign, hours = 0, minutes = 0] = OFFSET.exec(fields.zone ?? "") ?? [];
+  const offsetMs = (sign === "-" ? -1 : 1) * (60 * +hours + +minutes) * MINUTE_MS;
+  const wallMs = midnightOf(fields, nowMs + offsetMs, refuse) + timeOfDay(fields, refuse);
+  if (offset !== undefined) return wallMs - offsetMs;
 
-  const [clock = "", hour, minute = "0", second, fraction = "", half, attached] = CLOCK.exec(text) ?? [];
-  if (attached?.startsWith("-") && second === undefined && !clock.startsWith("T")) {
-    refuse(`it may be a range, so name its start, or write the zone as UTC${attached}`);
-  }
-  // JavaScript prints an offset, and then the zone's name in parentheses.
-  const rest = text.replace(/(?<=GMT[+-]\d{4}) \(.*\)$/, "").replace(clock, clock && " ");
-  const words = rest.replace(WEEKDAY, "").split(/[\s,()]+/)
-    .filter((word) => !/^(at)?$/i.test(word));
-  const isZone = (word: string): boolean => OFFSET.test(word) || /^[a-z]+\/[\w/+-]+$/i.test(word);
-  const zones = [...attached ? [attached] : [], ...words.filter(isZone)];
-  // Go prints an offset, and then its abbreviation.
-  if (zones.length > 0 && /^[A-Z]{3,5}$/.test(words.at(-1) ?? "") && words.some((word) => /^[+-]\d{4}$/.test(word))) {
-    if (isZone(words.pop()!)) zones.pop();
-  }
-  const zone = zones.length === 0 ? localZone : zoneOf(zones.join(""), refuse);
-  const dateWords = words.filter((word) => !isZone(word));
-  if (dateWords.length === 0 && WEEKDAY.test(rest)) refuse("write the date instead of the weekday");
-  const day = dayOf(dateWords, nowMs + zone(nowMs), refuse);
-  const weekday = WEEKDAY.exec(rest)?.[1]?.slice(0, 3).toLowerCase() ?? "";
-  if (!new Date(day).toUTCString().toLowerCase().startsWith(weekday)) refuse("that date is on another weekday");
-  if (hour === undefined) refuse(`add the time of day, as in '${text || "today"} 09:10'`);
-  if (+hour > (half ? 12 : 23) || +minute > 59 || +(second ?? 0) > 59) refuse("there is no such time of day");
-  const hours = half ? +hour % 12 + (/p/i.test(half) ? 12 : 0) : +hour;
-  const wall = day + (60 * hours + +minute) * MINUTE_MS + 1000 * +(second ?? 0) + +fraction.padEnd(3, "0").slice(0, 3);
-  const readings = [...new Set([zone(wall - DAY_MS), zone(wall + DAY_MS)])]
-    .map((offset) => wall - offset).filter((time) => time + zone(time) === wall);
-  if (readings.length === 1) return readings[0]!;
+  // Without an offset, even today's date is unknown.
+  const wall = formatTime(wallMs).replace(/(:00)?\.000Z|Z/, "");
+  const shown = fields.year ? wall : `${text.slice(0, text.length - (fields.zone?.length ?? 0)).trim()} `;
   return refuse(
-    `a change of the clocks ${readings.length ? "repeated" : "skipped"} it, so add an offset, as in +01:00`,
+    `it needs an offset from UTC. Write '${shown}Z' if it is in UTC, or else '${shown}+HH:MM' or '${shown}-HH:MM' ` +
+      "with the offset that its zone had at that time",
   );
 }
 
@@ -85,50 +78,21 @@ function lengthOf(text: string, refuse: Refuse): number {
     total += (/^a/i.test(count) ? 1 : Number(count)) * (unitMs ?? 0);
     return unitMs === undefined ? part : "";
   });
-  return rest !== text && /^(\s|,|and)*$/.test(rest) ? Math.ceil(total) : refuse(FORMS);
+  return rest !== text && /^(\s|,|and)*$/.test(rest) ? Math.ceil(total) : refuse(EXAMPLES);
 }
 
-function zoneOf(name: string, refuse: Refuse): Zone {
-  const [isOffset, sign, hours = 0, minutes = 0] = OFFSET.exec(name) ?? [];
-  if (+hours > 14 || ![0, 30, 45].includes(+minutes)) refuse(`no time zone has the offset ${name}`);
-  if (isOffset) return () => (sign === "-" ? -1 : 1) * (60 * +hours + +minutes) * MINUTE_MS;
-  const format = ignoreErrors(() => new Intl.DateTimeFormat("en-US", { timeZone: name, timeZoneName: "longOffset" })) ??
-    refuse(`there is no time zone ${name}`);
-  return (unixMs) => {
-    const offset = format.formatToParts(unixMs).find(({ type }) => type === "timeZoneName")!.value;
-    return OFFSET.test(offset) ? zoneOf(offset, refuse)(unixMs) : NaN;
-  };
+/** Returns the start of the date as if it were in UTC. `presentMs` is the present in the same form. */
+function midnightOf({ weekday = "", year, month, day, yesterday }: Fields, presentMs: number, refuse: Refuse): number {
+  if (month === undefined) return (Math.floor(presentMs / DAY_MS) - (yesterday ? 1 : 0)) * DAY_MS;
+  const index = /\d/.test(month) ? +month - 1 : MONTHS.findIndex((name) => name.startsWith(month.toLowerCase()));
+  const date = new Date(Date.UTC(Number(year ?? new Date(presentMs).getUTCFullYear()), index, Number(day)));
+  if (date.getUTCMonth() !== index) refuse(`there is no such date, so ${EXAMPLES}`);
+  if (!date.toUTCString().toLowerCase().startsWith(weekday.toLowerCase())) refuse("that date is on another weekday");
+  return date.getTime();
 }
 
-/** Returns the midnight of a date as if it were in UTC. `wallMs` is the present in the same form. */
-function dayOf(words: readonly string[], wallMs: number, refuse: Refuse): number {
-  const text = words.join(" ").toLowerCase();
-  const today = Math.floor(wallMs / DAY_MS) * DAY_MS;
-  if (/^(today|yesterday|)$/.test(text)) return text === "yesterday" ? today - DAY_MS : today;
-  const parts = text.replace(/(?<=\d)(st|nd|rd|th)\b/, "").split(/[\s./-]+/).filter((part) => part !== "");
-  const monthOf = (part: string): number => MONTHS.findIndex((name) => part.length > 2 && name.startsWith(part)) + 1;
-  const named = parts.find(monthOf);
-  const others = parts.filter((part) => part !== named);
-  if (others.some((part) => /\D/.test(part))) {
-    const zone = others.some((part) => /^\d/.test(part)) || others.length === 1 ? words.find(isAbbreviation) : "";
-    refuse(zone ? `several zones may be called ${zone}, so write an offset such as +01:00, or Europe/Berlin` : FORMS);
-  }
-  const year = others.find((part) => part.length === 4) ?? (named && String(new Date(wallMs).getUTCFullYear()));
-  const numbers = others.filter((part) => part !== year).map(Number);
-  if (named) numbers.unshift(monthOf(named));
-  if (!year || numbers.length !== 2) refuse(FORMS);
-  let [month, day] = numbers as [number, number];
-  if (!named && others[0] !== year) {
-    // Wherever dates have dots, the day comes first.
-    if (text.includes(".") || month > 12) [month, day] = [day, month];
-    else if (day <= 12 && day !== month) refuse("the day and the month could be swapped, so write the year first");
-  }
-  const date = new Date(Date.UTC(+year, month - 1, day));
-  return date.getUTCMonth() === month - 1 && date.getUTCDate() === day
-    ? date.getTime()
-    : refuse("there is no such date");
-}
-
-function isAbbreviation(word: string): boolean {
-  return /^[A-Z]{1,4}[TDK]$/.test(word);
+function timeOfDay({ hour = "", minute = "", second = "0", fraction = "", half }: Fields, refuse: Refuse): number {
+  if (+hour > (half ? 12 : 23) || +minute > 59 || +second > 59) refuse("there is no such time of day");
+  const hours = half ? +hour % 12 + (/p/i.test(half) ? 12 : 0) : +hour;
+  return (60 * hours + +minute) * MINUTE_MS + 1000 * +second + +fraction.padEnd(3, "0").slice(0, 3);
 }

@@ -4,7 +4,7 @@ import { readInput, STANDARD_INPUT } from "../shared/cluster.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 export const AT = {
-  "at POINT": "with an archive: a time, such as '2027-02-01 09:10' or '10m ago', a revision, or latest",
+  "at POINT": "with an archive: a time, such as 2027-02-01T08:10Z or '10m ago', a revision, or latest",
 } as const;
 
 /** Opens a file, or standard input for `-`. Errors call it `what`, such as "the backup", and end with `advice`. */
