@@ -38,7 +38,6 @@ const cluster = await Cluster.create({
   others: ["D"],
   program: FAULTY_NODE,
   serveArgs: [
-    "--quiet",
     ...machine ? ["--node", fromFileUrl(new URL("version_1.ts", import.meta.url))] : [],
     ...master ? ["--master"] : [],
   ],
