@@ -2,6 +2,7 @@
 import { cpSync, rmSync } from "node:fs";
 import { load } from "../../src/embed/run_node.ts";
 import { collection, collectionsOf, machine } from "../../src/machine/machine.ts";
+import { SPANS } from "../../src/backup/archive/points.ts";
 import { ReadError } from "../../src/backup/store_contents.ts";
 import { revisionAt } from "../../src/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
@@ -152,6 +153,7 @@ longTest("a follower needs only a token that may read its prefix", async () => {
   for (const line of ["a/1 x", "b/1 y", "a/2 z --ttl 1h"]) await cluster.run(`kv put ${line}`);
   await Promise.all([all.caughtUp(), some.caughtUp()]);
   assertEquals([all, some].map(({ query }) => query("SELECT key FROM _items ORDER BY key").join()), ["a/1,b/1", "a/1"]);
+  assertEquals([all, some].map(({ query }) => query(`SELECT 1 FROM (${SPANS}) WHERE NOT is_exact`)), [[], []]);
 });
 
 systemTest("backup --follow refuses options that would lose data or have no effect", async () => {
