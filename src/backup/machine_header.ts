@@ -1,7 +1,8 @@
 // The bookkeeping among the items of a machine: its layout, and its header, which names it unless it is being restored.
 import { tryParse } from "../common/json.ts";
-import { blockerOf, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine/deploys/layout.ts";
-import { headerOf } from "../machine/program.ts";
+import { isBefore } from "../common/key_order.ts";
+import { blockerOf, formatLayout, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine/deploys/layout.ts";
+import { type BuildRecord, headerOf } from "../machine/program.ts";
 import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
 import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
 import { QUEUE_PREFIX } from "../machine/actions/rows.ts";
@@ -14,6 +15,33 @@ import type { Backup, Item, Items } from "./item.ts";
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
 export function firstMachineItem(source: Pick<Items, "items">): Item | undefined {
   return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
+}
+
+export function layoutOf(source: Pick<Items, "items">): string | undefined {
+  const next = Iterator.from(source.items()).find(({ key }) => !isBefore(key, LAYOUT_KEY));
+  return next?.key === LAYOUT_KEY ? next.value : undefined;
+}
+
+/**
+ * Returns the items with this record, but without its builds. Nodes then treat their build as a new one, which runs no
+ * calls while the items have misfits that the record does not count.
+ */
+export function withoutBuilds(source: Items, record: BuildRecord): Items {
+  const stored = layoutOf(source);
+  const layout = parseLayout(stored);
+  const value = formatLayout({ ...layout, deploy: { ...layout.deploy, build: { ...record, ids: [] } } });
+  function* items(): Generator<Item, void> {
+    let isDue = true;
+    for (const item of source.items()) {
+      if (isDue && !isBefore(item.key, LAYOUT_KEY)) {
+        isDue = false;
+        yield { key: LAYOUT_KEY, value };
+      }
+      if (item.key !== LAYOUT_KEY) yield item;
+    }
+    if (isDue) yield { key: LAYOUT_KEY, value };
+  }
+  return { ...(source.lists && { lists: source.lists }), count: source.count + (stored === undefined ? 1 : 0), items };
 }
 
 /** Returns whether nodes write this key by themselves, so that a machine without items may have it. */

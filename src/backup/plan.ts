@@ -2,14 +2,15 @@
 import { crc32 } from "node:zlib";
 import type { CallOptions, PaxosClient } from "../client/client.ts";
 import { compareKeys } from "../common/key_order.ts";
-import { itemTooLarge, keyError, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
-import { REFUSALS } from "../store/refusals.ts";
+import { itemTooLarge, keyError } from "../store/limits.ts";
+import { MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import { isSameContent, pickAttributes, storedBytes } from "../store/rows/row.ts";
 import { isHeld, namesHolder } from "./holders.ts";
-import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
-import { firstMachineItem } from "./machine_header.ts";
+import { type Item, type Items, type OnProgress, stepBytes } from "./item.ts";
+import { firstMachineItem, layoutOf, withoutIndexRows } from "./machine_header.ts";
 import type { HoldOptions, MachineRestore } from "./machine_restore.ts";
+import { checkItems, type CheckOptions, decidingNode } from "./misfits.ts";
+import { checkRoom, hasRoom } from "./room.ts";
 import { Spool } from "./spool.ts";
 import { commonPrefix, describeStore, joinWithStore, lookUp, type StoredItem } from "./store_contents.ts";
 
@@ -101,7 +102,7 @@ export const fingerprintOf: (value: string) => number = crc32;
 export async function planWrites(
   client: PaxosClient,
   source: Items,
-  { overwrite, deletePrefix, holdActions = false, savedBy, ...options }: PlanOptions,
+  { overwrite, deletePrefix, holdActions = false, savedBy, isIntact, onForced, ...options }: PlanOptions & CheckOptions,
   onProgress?: OnProgress,
   restore?: MachineRestore,
 ): Promise<Plan> {
@@ -109,17 +110,21 @@ export async function planWrites(
   let { usage, machine } = await describeStore(client, first, options);
   const header = machine && firstMachineItem(source);
   if (machine && header && restore) {
-    const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
-    restore.check(machine, header, layout);
+    const node = await decidingNode(client, { name: first.node, machine });
+    restore.check(node.machine, header, layoutOf(source));
+    source = await checkItems(client, source, node, { ...options, isIntact, onForced }, onProgress);
+    // Compare twice if the room depends on what is replaced, because a refusal must not close the machine.
+    if (!hasRoom(usage!, growthOf(source))) {
+      const trial = { ...options, overwrite, ...(deletePrefix !== undefined && { deletePrefix }) };
+      using _ = await planWrites(client, withoutIndexRows(source), { ...trial, onForced: onForced && (() => {}) });
+    }
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
     source = await restore.prepare(source, replaces, { holdActions, savedBy });
     // Commands or a migration may have run since the first read.
     ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
-    ({ usage, machine = machine } = await describeStore(client, first, options));
-    restore.check(machine, header, layout);
+    ({ usage } = await describeStore(client, first, options));
   }
-  const before = usage!;
-  let bytes = before.bytes;
+  let bytes = 0;
   let done = 0;
   using owned = new DisposableStack();
   const plan = owned.use(new Plan(source));
@@ -156,11 +161,7 @@ export async function planWrites(
     plan.problem ??= storedLists.problem();
     if (!overwrite && deletePrefix === undefined) plan.problem ??= storedLists.conflict();
   }
-  if (bytes > Math.max(before.maxBytes, before.bytes)) plan.problem = tooFull(bytes, before.maxBytes);
-  const keys = before.keys + plan.counts.create - plan.counts.delete;
-  if (keys > Math.max(MAX_KEYS, before.keys)) {
-    plan.problem = `${REFUSALS.tooManyKeys(keys, MAX_KEYS).text}: ${REMOVE_KEYS}`;
-  }
+  checkRoom(usage!, { bytes, keys: plan.counts.create - plan.counts.delete }, onForced);
   owned.move();
   return plan;
 }
@@ -193,12 +194,9 @@ export async function replanChanges(
   return decided;
 }
 
-const REMOVE_KEYS = "remove keys from the file or the cluster";
-
-function tooFull(bytes: number, quota: number): string {
-  const raise = `raise it with paxos quota ${quotaFor(bytes, quota) / 1e6}MB`;
-  const advice = bytes > MAX_QUOTA_BYTES ? REMOVE_KEYS : `${REMOVE_KEYS}, or ${raise}`;
-  return `the store would hold ${bytes} bytes, and ${quota} is the limit: ${advice}`;
+/** Returns what the items add to an empty store. */
+function growthOf(source: Items): { bytes: number; keys: number } {
+  return { bytes: Iterator.from(source.items()).reduce((sum, item) => sum + sizeOf(item), 0), keys: source.count };
 }
 
 function problemWith(item: Item): string | null {

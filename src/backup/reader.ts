@@ -24,13 +24,18 @@ interface Field {
   readonly object?: number;
 }
 
+export interface BackupOptions extends ReadOptions {
+  /** Return a backup that does not match its checksum, instead of throwing. It must then not be loaded. */
+  readonly acceptsMismatch?: boolean;
+}
+
 const SECTIONS = ["values", "binary", ...TEXT_ATTRIBUTES] as const;
 const TEXT_FIELDS = ["cluster", "cluster_id", "prefix", "backup_machine", "backup_checksum"] as const;
 export const FIELDS: readonly string[] = [...TEXT_FIELDS, "instance", "quota", "value", ...SECTIONS];
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
 const NOTE = 'is ignored: to restore it as a key, move it into "values"';
-const IF_DAMAGED = "unless you have edited it, it is damaged, so use another copy";
+const CHECKSUM = "backup_checksum";
 const REPEATED = "appears twice, and only the last one counts";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
 const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos kv import";
@@ -39,7 +44,7 @@ const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
  * Notes and repeated keys only cause a warning, because people edit backups.
  */
-export function readBackup(scanner: JsonScanner, options: ReadOptions): Backup {
+export function readBackup(scanner: JsonScanner, options: BackupOptions): Backup {
   const members = new Spool<Member>();
   try {
     return readInto(members, scanner, options);
@@ -52,7 +57,7 @@ export function readBackup(scanner: JsonScanner, options: ReadOptions): Backup {
 function readInto(
   members: Spool<Member>,
   scanner: JsonScanner,
-  { warn, onProgress }: ReadOptions,
+  { warn, onProgress, acceptsMismatch }: BackupOptions,
 ): Backup {
   const { source } = scanner;
   const document = new BackupDocument(source, members);
@@ -65,13 +70,15 @@ function readInto(
     count++;
     onProgress?.("checking", count, document.size);
   }
-  const { backup_checksum: saved } = origin;
-  const isIntact = saved === undefined ? undefined : saved === checksumOf(origin, document.items());
-  if (isIntact === false) {
-    warn(`warning: ${source} does not match its checksum: ${IF_DAMAGED}`);
-  }
+  const isIntact = document.hasChecksum ? origin.backup_checksum === checksumOf(origin, document.items()) : undefined;
+  if (isIntact === false && !acceptsMismatch) throw new ConfigurationError(describeMismatch(source));
   const dispose = (): void => members[Symbol.dispose]();
   return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: dispose };
+}
+
+export function describeMismatch(source: string): string {
+  return `${source} does not match its checksum. Unless you have edited it, it is damaged, so use another copy. ` +
+    `If you have edited it on purpose, delete the line with "${CHECKSUM}".`;
 }
 
 /** The members of a document. What they mean is known only at its end, because any of them may come last. */
@@ -79,6 +86,8 @@ class BackupDocument {
   /** The number of members, at both levels. */
   size = 0;
   readonly #fields = new Map<string, Field>();
+  /** Whether an unknown member has the form of a checksum. */
+  #hasMisnamedChecksum = false;
   #hasLines = false;
 
   constructor(private readonly source: string, private readonly members: Spool<Member>) {}
@@ -100,6 +109,7 @@ class BackupDocument {
       } else field = { line, value: scanner.value() };
       this.#add(name, 0, line, field.value);
       if (FIELDS.includes(name)) this.#fields.set(name, field);
+      else this.#hasMisnamedChecksum ||= typeof field.value === "string" && /^sha256:[\da-f]{64}$/.test(field.value);
     }
     this.#hasLines = scanner.line > firstLine;
     scanner.end();
@@ -114,6 +124,11 @@ class BackupDocument {
 
   get #isFlat(): boolean {
     return typeof this.#fields.get("values")?.value !== "object";
+  }
+
+  /** Its name or its form is enough, so that damage to either does not leave a valid file without a checksum. */
+  get hasChecksum(): boolean {
+    return this.#fields.has(CHECKSUM) || (this.#hasMisnamedChecksum && !this.#isFlat);
   }
 
   checkFields(warn: (text: string) => void): Origin {

@@ -1,13 +1,20 @@
 // Reads a whole backup into memory, for a machine without a cluster.
 import { statSync } from "node:fs";
-import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
+import { MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import type { DataModel } from "../machine/program.ts";
 import type { RunningMachine } from "../store/snapshot.ts";
 import { createRow, pickContent } from "../store/rows/row.ts";
 import { revisionAt, type Row } from "../store/steps.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import { readIfArchive } from "./archive/reader.ts";
-import { firstMachineItem, headerProblem, layoutProblem, machineOf, withoutIndexRows } from "./machine_header.ts";
+import {
+  firstMachineItem,
+  headerProblem,
+  layoutOf,
+  layoutProblem,
+  machineOf,
+  withoutIndexRows,
+} from "./machine_header.ts";
 import { decodeChunks, fileInput } from "./input.ts";
 import type { Backup, Origin } from "./item.ts";
 import { JsonScanner } from "../system/config/json_scanner.ts";
@@ -63,7 +70,5 @@ function mismatch(backup: Backup, { name, version }: RunningMachine, model: Data
     return `it holds version ${saved.version} of ${saved.name}, and the machine is version ${version} of ${name}: ` +
       "pass the machine that has written it, or a later version of it";
   }
-  const next = Iterator.from(backup.items()).find(({ key }) => key >= LAYOUT_KEY);
-  const layout = next?.key === LAYOUT_KEY ? next.value : undefined;
-  return layoutProblem("the machine", model, saved.version, layout);
+  return layoutProblem("the machine", model, saved.version, layoutOf(backup));
 }

@@ -34,6 +34,12 @@ export function orThrow<T extends { readonly outcome: "value" }>(found: T | Fail
   return found;
 }
 
+/** Throws a `ReadError` for a check that `--force` overrides, unless `onForced` is there to take the problem. */
+export function refuseUnlessForced(problem: string, advice: string, onForced?: (problem: string) => void): void {
+  if (onForced) return onForced(problem);
+  throw new ReadError({ outcome: "refused", cause: "refused", reason: `${problem}. ${advice}` });
+}
+
 export function itemOf(entry: KvEntry): StoredItem {
   const { key, text, bytes, lease, createRevision, revision } = entry;
   return {

@@ -80,9 +80,14 @@ export function asciiJson(json: string): string {
  */
 export function checksumOf(origin: Origin, items: Iterable<Item>): string {
   const { cluster, cluster_id, instance, quota, prefix, backup_machine = "" } = origin;
-  const hash = createHash("sha256").update(
-    JSON.stringify([cluster, cluster_id, instance, quota, prefix]) + backup_machine,
-  );
-  for (const item of items) hash.update(JSON.stringify([item.key, item.value, pickContent(item)]));
-  return `sha256:${hash.digest("hex")}`;
+  const hash = createHash("sha256");
+  let text = JSON.stringify([cluster, cluster_id, instance, quota, prefix]) + backup_machine;
+  for (const item of items) {
+    text += JSON.stringify([item.key, item.value, pickContent(item)]);
+    // An update for each small item would take longer than the hashing.
+    if (text.length < CHUNK_UNITS) continue;
+    hash.update(text);
+    text = "";
+  }
+  return `sha256:${hash.update(text).digest("hex")}`;
 }

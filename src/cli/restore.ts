@@ -71,6 +71,7 @@ export const restore: Command = command({
     verb: "restored",
     source,
     origin: backup.origin,
+    isIntact: backup.isIntact,
     deletion,
     success: (count) =>
       `the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${backup.source}` +

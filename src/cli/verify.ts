@@ -3,6 +3,7 @@ import { exportFormat, readAs } from "../backup/import/formats.ts";
 import { type Backup, quotaFor } from "../backup/item.ts";
 import { firstMachineItem, headerProblem, machineOf } from "../backup/machine_header.ts";
 import { sizeOf } from "../backup/plan.ts";
+import { describeMismatch } from "../backup/reader.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../store/limits.ts";
 import { REFUSALS } from "../store/refusals.ts";
@@ -37,21 +38,21 @@ export const verify: Command = command({
   if (at !== undefined) throw notAnArchive(file, "--at");
   const advice = "Name a file that `paxos backup` wrote";
   const input = await inputOf(terminal, file, "the backup", advice);
-  using backup = readAs(input, exportFormat, { warn, onProgress: progress.report });
+  using backup = readAs(input, exportFormat, { warn, onProgress: progress.report, acceptsMismatch: true });
   const { peer, origin: { cluster, instance, prefix } } = backup;
   if (peer ? backup.count === 0 : cluster === undefined || instance === undefined) {
     const lacking = peer ? "keys" : '"cluster", "instance" or "values"';
     throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
   }
   const bytes = checkedStoreBytes(backup);
-  // `backup` never writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means
-  // that the file has changed.
+  if (backup.isIntact === false) warn(describeMismatch(backup.source));
+  // `backup` never writes a file that makes the reader warn, so a warning means that the file has changed.
   const isDamaged = !peer && hasWarned;
   const [code, verdict] = backup.isIntact
     ? [EXIT.done, "is intact: its checksum matches"]
     : !isDamaged
-    ? [EXIT.done, "is valid, but without backup --checksum, a changed value or a missing key goes unnoticed"]
-    : [EXIT.no, "has changed since it was saved, although it can still be restored"];
+    ? [EXIT.done, "is valid, but has no checksum, so a changed value or a missing key goes unnoticed"]
+    : [EXIT.no, `has changed since it was saved, and ${backup.isIntact === false ? "is refused" : "has no checksum"}`];
   if (json) {
     const origin = { cluster: cluster ?? null, instance_number: instance ?? null, prefix: prefix ?? null };
     const verdicts = { valid: code === EXIT.done, checksum_matches: !!backup.isIntact };

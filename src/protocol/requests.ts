@@ -25,6 +25,9 @@ export const BRIEF: unique symbol = Symbol("brief");
  */
 export const BRIEF_STATUS = { operation: "status", reach: false, [BRIEF]: true } as const;
 
+/** The built-in query that checks the items of a backup. They are its argument, so it may exceed `MAX_QUERY_UNITS`. */
+export const CHECK_QUERY = ".check";
+
 /**
  * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
  * datagram that cannot get through, so the TCP copy needs its own ID.

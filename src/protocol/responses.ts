@@ -256,6 +256,12 @@ export interface StatusResult extends Result<"status"> {
       readonly derived?: boolean;
     };
     /**
+     * The hashes that identify the node's build.
+     *
+     * @internal
+     */
+    readonly build?: { readonly id: number; readonly outline: number; readonly source: number };
+    /**
      * `false` if the node's build is newer than the data, or some of its calls have no conversion. Otherwise absent.
      */
     readonly serving?: boolean;

@@ -20,6 +20,12 @@ export interface StoreUsage {
   readonly commandBytes?: readonly (readonly [token: string, bytes: number])[];
   /** An estimate of the memory that this node's indexes take. They do not count towards `bytes`. */
   readonly indexBytes?: number;
+  /**
+   * The most weight that the store may gain until no quorum has space, and the member and resource that limit it.
+   *
+   * @internal
+   */
+  readonly room?: { readonly weight: number; readonly name: string; readonly resource: string };
 }
 
 /** Compares one limit of a node's host with what the store needs, by estimate. */

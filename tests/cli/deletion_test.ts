@@ -52,7 +52,8 @@ async function start() {
 }
 
 const valuesOf = (...keys: string[]) => Object.fromEntries(keys.map((key) => [key, "1"]));
-const edited = (file: string, fields: object) => JSON.stringify({ ...JSON.parse(file), ...fields });
+const edited = (file: string, fields: object) =>
+  JSON.stringify({ ...JSON.parse(file), backup_checksum: undefined, ...fields });
 const withKeys = (file: string, ...keys: string[]) => edited(file, { values: valuesOf(...keys) });
 
 /** Returns flat JSON, and the exports of Consul and etcd. */
@@ -85,7 +86,7 @@ systemTest("--delete needs --force if an export's keys were renamed but its pref
       "-prod/b",
     );
     await changes(line, withKeys(file), "-prod/a -prod/b");
-    await changes(line, file.replaceAll("prod", "test"), "+test/a +test/b -test/old");
+    await changes(line, edited(file.replaceAll("prod", "test"), {}), "+test/a +test/b -test/old");
   }
   await refuses("restore - --delete --prefix prod/", withKeys(saved, "test/a"), "would remove 2 keys");
   await needsForce("restore - --delete --prefix test/", withKeys(saved, "test/a"), "cannot apply", "-test/old");
@@ -159,15 +160,22 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
   }
 });
 
+systemTest("an edited export is refused even with --force, until the line with its checksum is deleted", async () => {
+  await using store = await start();
+  const file = (await store.output("kv export prod/")).replace("prod/b", "prod/c");
+  for (const command of ["restore", "kv import"]) {
+    await store.refuses(`${command} - --delete --force`, file, 'delete the line with "backup_checksum"');
+    await store.changes(`${command} -`, file.replace(/.*backup_checksum.*\n/, ""), "+prod/c");
+  }
+});
+
 systemTest("--delete needs --force for a deletion that looks like a mistake, also in a script", async () => {
   await using store = await start();
   const backup = await store.output("backup -");
   const saved = await store.output("kv export prod/");
-  const summed = await store.output("kv export prod/ --checksum");
   const cases = [
     ["restore - --prefix app", withKeys(backup, "app.x", "app/a", "app/sub/b"), "use --prefix app/", "-app2/c"],
     ["restore -", withKeys(saved, "prod/a", "app.x"), "but has app.x", "-prod/b"],
-    ["restore -", withKeys(summed, "prod/a"), "checksum", "-prod/b"],
     ["kv import - --prefix test/", await store.output("kv export old"), "has no keys in old", "-test/old"],
   ] as const;
   for (const [line, file, note, deleted] of cases) await store.needsForce(`${line} --delete`, file, note, deleted);

@@ -33,9 +33,9 @@ systemTest("after a restore of another build's backup, the nodes' build takes ov
     assertEquals(await cluster.client.connect(NewNotes).ask("count"), "new 1");
   });
 
-  await t.step("restore fails with the reason if it does not fit, and a repair lets it take over", async () => {
+  await t.step("a forced restore fails with the reason if it does not fit, and a repair lets it take over", async () => {
     await using cluster = await start(RenamedNotes, undefined, 2);
-    const printed = await cluster.restore(1, backup, ...REPLACE);
+    const printed = await cluster.restore(1, backup, ...REPLACE, "--force");
     for (const part of ["the items are written", "does not fit", "_machine/notes/a"]) {
       assertStringIncludes(printed, part);
     }

@@ -49,7 +49,7 @@ systemTest(
     for (const file of [...files, '[{"key": "a", "flags": 0, "value": ""}]']) {
       const { code, printed } = await verify(file);
       assertEquals(code, 0);
-      assertStringIncludes(printed[0]!, "a changed value or a missing key goes unnoticed");
+      assertStringIncludes(printed[0]!, "has no checksum, so a changed value or a missing key goes unnoticed");
     }
   },
 );
@@ -63,17 +63,20 @@ systemTest("verify accepts backups and exports with binary values, flags and unu
     ["k/😀", "k/\uffff", "10", "9", "backup_checksum"].map((key) => ({ op: "set", key, value: key, flags: "7" })),
   );
   for (const args of [["backup", "-"], ["kv", "export", "k/"]]) {
-    const { printed } = await paxos([...args, "--checksum", "--config", `${servers.directory}/paxos.json`]);
+    const { printed } = await paxos([...args, "--config", `${servers.directory}/paxos.json`]);
     assertStringIncludes(printed.join(), '"flags"');
     assertStringIncludes((await verify(printed.join("\n"))).printed[0]!, "is intact");
   }
 });
 
-systemTest("a backup has no quota or checksum by default", async () => {
+systemTest("a backup has a checksum but no quota by default, and --checksum changes nothing", async () => {
   await using servers = await startStore();
   const config = `${servers.directory}/paxos.json`;
   const { printed } = await paxos(["backup", "-", "--config", config]);
-  assertEquals(Object.keys(JSON.parse(printed.join("\n"))), ["cluster", "cluster_id", "instance", "value", "values"]);
+  const fields = ["cluster", "cluster_id", "instance", "backup_checksum", "value", "values"];
+  assertEquals(Object.keys(JSON.parse(printed.join("\n"))), fields);
+  const named = await paxos(["backup", "-", "--checksum", "--config", config]);
+  assertEquals(Object.keys(JSON.parse(named.printed.join("\n"))), fields);
 });
 
 systemTest("verify recognizes a state file, instead of advising to correct its JSON", async () => {

@@ -92,6 +92,7 @@ systemTest("load refuses an unusable file before it changes the machine, and clo
   const files = {
     "is empty": "",
     "seems truncated": backupOf(3, ORDERS).slice(0, -1),
+    "does not match its checksum": backupOf(3, {}, { backup_checksum: "sha256:0" }),
     "Unpack it": gzipSync(backupOf(3, {})),
     "values are strings": backupOf(3, { key: 1 }),
     "it has no state machine": fileOf(ORDERS),
@@ -111,15 +112,6 @@ systemTest("load refuses an unusable file before it changes the machine, and clo
 systemTest("load names the item on which a migration fails", () => {
   const file = backupOf(1, { [keyOf(7)]: '{"email":"ann","euros":-1}' });
   assertStringIncludes(assertThrows(() => loadText(new Cents(), file), Error, "a negative price").message, "#a7");
-});
-
-systemTest("load warns of a wrong checksum", () => {
-  const warnings: string[] = [];
-  using cleanUp = new DisposableStack();
-  cleanUp.adopt(console.warn, (warn) => console.warn = warn);
-  console.warn = (text) => warnings.push(text);
-  loadText(new Euros(), backupOf(1, ORDERS, { backup_checksum: "sha256:0" }));
-  assertStringIncludes(warnings.join(), "does not match its checksum");
 });
 
 systemTest("load and collectionsOf refuse a machine that a node runs", async () => {

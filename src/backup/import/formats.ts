@@ -2,8 +2,8 @@
 import { isEmpty, JsonScanner } from "../../system/config/json_scanner.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { decodeChunks, type Input } from "../input.ts";
-import type { Backup, ReadOptions } from "../item.ts";
-import { FIELDS, readBackup } from "../reader.ts";
+import type { Backup } from "../item.ts";
+import { type BackupOptions, FIELDS, readBackup } from "../reader.ts";
 import { Collector } from "./collector.ts";
 import type { DocumentOptions } from "./documents.ts";
 import { type EnvOptions, MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
@@ -28,7 +28,7 @@ const PREVIEW_UNITS = 65_536;
 export function readAs(
   input: Input,
   expected: Format | Recognizer,
-  options: ReadOptions,
+  options: BackupOptions,
   formatOptions: FormatOptions = {},
 ): Backup {
   const { source } = input;
@@ -132,6 +132,8 @@ class Outline {
   get format(): "paxos" | "etcd" | "json" | null {
     const known = this.#known;
     if (known.get("header") === "{" && known.get("kvs") === "[") return "etcd";
+    // Whatever else is damaged, the checksum must be compared.
+    if (known.has("backup_checksum")) return "paxos";
     if (known.get("values") !== "{") return "json";
     if (known.get("cluster") === '"' && known.has("instance") && known.has("value")) return "paxos";
     return this.#hasOthers && !known.has("cluster_id") ? "json" : null;

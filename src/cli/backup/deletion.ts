@@ -37,17 +37,10 @@ export class Deletion {
 
   /** Call this before any write. Rejects with a `ConfigurationError` if the deletions cannot be meant. */
   async review(plan: Plan, isOwnBackup: () => Promise<boolean>): Promise<void> {
-    const { source: name, isIntact, origin: { prefix: saved } } = this.file;
+    const { source: name, origin: { prefix: saved } } = this.file;
     if (this.prefix !== this.#covered) this.#checkCopy(plan);
     else if (saved) this.#checkExport(plan, saved);
     this.#checkNeighbours(plan);
-    if (isIntact === false) {
-      this.#refuseAny(
-        plannedKeys(plan, "delete"),
-        `${name} has changed since it was saved`,
-        "Check that it lacks no keys",
-      );
-    }
     if (this.source.count > 0) return;
     if (this.selection.strip !== "") {
       this.#refuseAny(plannedKeys(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");

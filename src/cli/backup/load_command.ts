@@ -21,7 +21,7 @@ import { LoadReport, type Wording } from "./load_report.ts";
 import { TaskProgress } from "../shared/progress.ts";
 
 export const LOAD_OPTIONS = {
-  force: "with --delete: go on even if the deletions look like a mistake",
+  force: "go on despite doubtful deletions, items that do not fit the state machine, or nodes that seem too small",
   overwrite: "also replace values that are different in the cluster",
   ...HOLD_ACTIONS,
   "dry-run": "list the changes, and write nothing",
@@ -32,12 +32,13 @@ export const LOAD_OPTIONS = {
 } as const;
 
 export const LOAD_EXIT_CODES =
-  "Exit codes: 0 done, 1 some keys have different values or the store is too full, 2 the input is invalid or cannot be used with --delete, 3 some outcomes are unknown.";
+  "Exit codes: 0 done, 1 some keys have different values, do not fit the state machine or have no room, 2 the input is invalid or cannot be used with --delete, 3 some outcomes are unknown.";
 
 export interface Load extends Wording {
   readonly source: Items;
   readonly deletion: Deletion | null;
   readonly origin: Origin;
+  readonly isIntact?: boolean | undefined;
   /** Printed if the cluster has every item afterwards. */
   readonly success?: (items: number) => string;
 }
@@ -65,7 +66,7 @@ export class LoadCommand implements ReadOptions, Disposable {
   }
 
   /** Compares, writes and reports. Returns the exit code. */
-  async run({ source, origin, success, deletion, ...wording }: Load): Promise<number> {
+  async run({ source, origin, isIntact, success, deletion, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun, "hold-actions": holdActions } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
@@ -82,8 +83,9 @@ export class LoadCommand implements ReadOptions, Disposable {
       await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn, catchSignals);
       const refuse = (reason: string): number => report.stopped({ outcome: "refused", reason }, false);
       try {
-        const holding = { holdActions, savedBy: origin.cluster_id };
-        using plan = await planWrites(client, source, { ...options, ...holding }, onCompared, machine);
+        const onForced = this.given.force ? (problem: string) => warn(`warning: ${problem}`) : undefined;
+        const more = { holdActions, savedBy: origin.cluster_id, isIntact, onForced };
+        using plan = await planWrites(client, source, { ...options, ...more }, onCompared, machine);
         if (plan.problem !== null) return refuse(plan.problem);
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);

@@ -32,7 +32,7 @@ const HEADER_FIELDS = 20;
 
 export const SAVE_OPTIONS = {
   local: "save the newest local copy of any node, which works without a quorum",
-  checksum: "add a checksum for `paxos verify`",
+  checksum: "add a checksum, which is the default",
   json: "after writing a file, print the summary as one JSON object",
   ...NODE,
   ...QUIET,
@@ -49,7 +49,7 @@ export interface SaveOptions extends Given<{ options: typeof SAVE_OPTIONS }> {
 
 /** Copies the store into a file, and returns the exit code. */
 export async function save(given: SaveOptions, terminal: Terminal): Promise<number> {
-  const { file, prefix, local, checksum, config, timeout } = given;
+  const { file, prefix, local, config, timeout } = given;
   const waitMs = timeoutMs(timeout);
   if (given.quiet && STANDARD_OUTPUT.includes(file)) {
     throw new UsageError("--quiet would discard the values: name a file with --output, or leave --quiet out");
@@ -70,9 +70,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
 
   const write = async (copy: StoreCopy, cluster: string): Promise<number> => {
     const header = { cluster, ...copy.origin };
-    const origin = checksum
-      ? { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) }
-      : header;
+    const origin = { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) };
     function* items(task = "writing"): Generator<Item, void> {
       let count = 0;
       for (const item of copy.items()) {

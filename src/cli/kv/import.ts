@@ -70,7 +70,8 @@ export const kvImport: Command = command({
   if (given.delete && isUnexpectedlyEmpty && contents.count === 0) {
     throw new UsageError(`${contents.source} has no keys, so --delete would remove all: use paxos kv del --prefix`);
   }
-  return await load.run({ subject: contents.source, verb: "imported", source, origin: contents.origin, deletion });
+  const { origin, isIntact } = contents;
+  return await load.run({ subject: contents.source, verb: "imported", source, origin, isIntact, deletion });
 });
 
 async function read(

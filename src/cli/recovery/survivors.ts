@@ -3,7 +3,9 @@ import { readIfArchive } from "../../backup/archive/reader.ts";
 import { readAs } from "../../backup/import/formats.ts";
 import { fileInput } from "../../backup/input.ts";
 import type { Backup, OnProgress } from "../../backup/item.ts";
+import { layoutOf, withoutBuilds } from "../../backup/machine_header.ts";
 import type { WorkCounts } from "../../backup/restored_work.ts";
+import { parseLayout } from "../../machine/deploys/layout.ts";
 import { segmentNames } from "../../node/log/segment.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
@@ -133,7 +135,9 @@ function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, s
   using owned = new DisposableStack();
   const { source, origin } = owned.use(backup);
   const work = origin.backup_machine ? owned.use(recoveredWork(backup, origin.cluster_id, search)) : undefined;
-  const contents = work ? { ...work, source, origin } : backup;
+  // The items of an edited backup may not fit the build that it records, so the nodes must check them first.
+  const record = backup.isIntact ? undefined : parseLayout(layoutOf(backup)).deploy?.build;
+  const contents = work ? { ...work, ...(record && withoutBuilds(work, record)), source, origin } : backup;
   const survivor = survivorOfBackup(contents, writtenAt(origin.instance ?? 0), search);
   const kept = owned.move();
   return { path: source, ...survivor, work, [Symbol.dispose]: () => kept.dispose() };

@@ -20,6 +20,7 @@ const MAX_ERROR_LENGTH = 400;
 
 export function machineReport({ state }: MachineNode, rollout: Rollout): Pick<StatusResult, "machine"> {
   const { name, model } = state.program;
+  const { id, outline, source } = state.build;
   const data = state.dataVersion;
   const { version, isRestoring, layout: { steps } } = data;
   const isWaiting = rollout.blocker?.kind === "newer" && model.version > version;
@@ -30,6 +31,7 @@ export function machineReport({ state }: MachineNode, rollout: Rollout): Pick<St
       next: isWaiting ? model.version : null,
       lacking: isWaiting ? rollout.unreadyPeers : [],
       file: { ...model, steps: model.steps.map(({ id }) => ({ id })), derived: true },
+      build: { id, outline, source },
       ...(!servesCallers(state) && { serving: false }),
       ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store) }),
     },

@@ -81,8 +81,8 @@ function schemaMisfits({ definition: { name }, misfits }: DerivedIndex): Misfits
   });
 }
 
-/** Returns the items on which a schema or a conversion has thrown, looped or ended the process. */
-function failuresOf({ definition: { name }, failure, failedItems, halt }: DerivedIndex): Misfits[] {
+/** Returns the items on which the function or a conversion has thrown, looped or ended the process. */
+export function failuresOf({ definition: { name }, failure, failedItems, halt }: DerivedIndex): Misfits[] {
   if (failure === null) return [];
   const count = halt === null ? Math.min(failedItems, MAX_MISFITS) : MAX_MISFITS;
   return [{

@@ -20,6 +20,8 @@ import type { CommandPlace } from "../../store/state_machine.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
 import { backlogsOf } from "../timers/backlogs.ts";
 import { listCollections, rightToCollection } from "./key_counts.ts";
+import { checkPage } from "../deploys/restore_check.ts";
+import { CHECK_QUERY } from "../../protocol/requests.ts";
 import { REPAIR, repair } from "./repair.ts";
 
 /** The fields of an argument that has not been validated yet. */
@@ -75,6 +77,7 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
     right: ALL_TIMERS,
   }],
   [".collections", { kind: "query", run: listCollections, right: rightToCollection }],
+  [CHECK_QUERY, { kind: "query", run: checkPage, usesSpareTime: true }],
   // Cancelling a timer and repairing an item are the means to get a failed migration going again.
   [".timers.cancel", { ...ON_TIMERS, run: cancelTimers, inMigration: "runs" }],
   [REPAIR, { ...COMMAND, run: repair, inMigration: "if halted" }],

@@ -1,4 +1,5 @@
 import type { Build } from "../deploys/build_id.ts";
+import { CHECK_QUERY } from "../../protocol/requests.ts";
 import { RefusalError, REFUSALS } from "../../store/refusals.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import type { Store } from "../../store/store.ts";
@@ -48,7 +49,8 @@ export class MachineData {
   /** A direct read is a program's own, which cannot be passed on to a node that has the recorded build. */
   query(call: Call, given: CommandPlace, reads?: ReadSet, isDirect = false): string | null {
     const { blocker, isRestoring, layout, layoutRow } = this.version();
-    if (isRestoring) throw new RefusalError(REFUSALS.restoring());
+    // That query reads no stored row, and the repetition of an interrupted restore needs it.
+    if (isRestoring && call.name !== CHECK_QUERY) throw new RefusalError(REFUSALS.restoring());
     const keys = this.open(false);
     keys.reads = reads;
     keys.layoutRow = layoutRow;

@@ -1,4 +1,5 @@
 import type { Hello } from "../../protocol/messages.ts";
+import type { StoreUsage } from "../../protocol/status_reports.ts";
 import type { Selection } from "../../machine/run/machine_runtime.ts";
 import { rejectionOf } from "../../store/predecessors.ts";
 import { isInvocation, stepsOf, type Update } from "../../store/operations.ts";
@@ -135,6 +136,19 @@ export class SpaceGuard {
       else if (weight - hello.space.weight <= MAX_LAG * sizes.segment) withSpace++;
     }
     return withSpace >= members.quorumSize ? [] : low;
+  }
+
+  /** Returns the largest growth that `lowResourcesFor` accepts, for the status. It is absent if there is no limit. */
+  usage(): Pick<StoreUsage, "room"> {
+    const { name: self, state: { contents, members } } = this.node;
+    const rooms = members.names.flatMap((name) => {
+      const space = name === self ? this.#own : this.heartbeats.of(name)?.space;
+      return space ? [{ weight: Math.max(space.ceiling - contents.weight, 0), name, resource: space.resource }] : [];
+    });
+    const room = rooms.sort((a, b) => a.weight - b.weight).find(({ weight }) =>
+      this.lowResourcesFor(weight + 1).length
+    );
+    return room ? { room } : {};
   }
 
   /**

@@ -188,6 +188,7 @@ export class Health {
       leaseBytes: store.leases.bytes,
       maxLeaseBytes: MAX_LEASE_BYTES,
       ...this.node.execution.runtime?.reports.usage(),
+      ...this.node.replication.spaceGuard.usage(),
     };
   }
 

@@ -3,14 +3,15 @@
 import { MAX_PARTS } from "../../store/rows/listing.ts";
 import { MAX_SKIP_TO } from "../instance_numbers.ts";
 import type { Decision } from "../status_reports.ts";
-import type {
-  BatchAnswer,
-  ClientRequest,
-  ClientResponse,
-  ClientUpdate,
-  QueryPosition,
-  RefusedResult,
-  SeenAnswer,
+import {
+  type BatchAnswer,
+  CHECK_QUERY,
+  type ClientRequest,
+  type ClientResponse,
+  type ClientUpdate,
+  type QueryPosition,
+  type RefusedResult,
+  type SeenAnswer,
 } from "../requests.ts";
 import { MAX_BATCH_CALLS, MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../../store/limits.ts";
 import {
@@ -65,6 +66,11 @@ const safeInteger = whole(0, Number.MAX_SAFE_INTEGER);
 const ranAt = tuple<QueryPosition>([safeInteger, safeInteger]);
 const seenAnswer = recordOf<SeenAnswer>("refuse", { ranAt, hash: safeInteger });
 
+const shortText = text(MAX_QUERY_UNITS);
+const CHECK_START = `["${CHECK_QUERY}",`;
+const keyOrQuery: Shape<string> = (json) =>
+  typeof json === "string" && json.startsWith(CHECK_START) ? null : shortText(json);
+
 export const clientRequest: Shape<ClientRequest> = unionOf<ClientRequest, "operation", "requestId" | "clusterId">(
   "operation",
   request,
@@ -72,7 +78,7 @@ export const clientRequest: Shape<ClientRequest> = unionOf<ClientRequest, "opera
     open: [{}, { renews: flag }],
     propose: [{ update: plainOrTransaction, timeoutMs }, { token: name, after }],
     get: [{ local: flag, timeoutMs }, {
-      key: text(MAX_QUERY_UNITS),
+      key: keyOrQuery,
       token: name,
       after: seenAnswer,
       batch: listOf(text(MAX_QUERY_UNITS), MAX_BATCH_CALLS),

@@ -37,6 +37,7 @@ export const machine = openRecord<NonNullable<StatusResult["machine"]>>({ name: 
     indexes: record({}, {}, "keep"),
     steps: listOf(openRecord({ id: text() })),
   }, { derived: flag }),
+  build: openRecord({ id: whole(), outline: whole(), source: whole() }),
   serving: flag,
   migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
     uses: listOf(text()),

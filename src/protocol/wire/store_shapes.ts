@@ -142,4 +142,5 @@ export const usage: Shape<StoreUsage> = openRecord({
   quota: whole(),
   commandBytes: listOf(tuple([text(), whole()])),
   indexBytes: whole(),
+  room: openRecord({ weight: whole(), name: text(), resource: text() }),
 });
