@@ -1,7 +1,15 @@
 import type { ProposeOutcome } from "../client.ts";
 import { type Claim, type ClaimRead, fingerprintOf, foreignContent } from "../leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
-import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
+import {
+  DISPLACED,
+  Election,
+  keyLeaseNotice,
+  type Lease,
+  RELEASE_MS,
+  renewalMs,
+  TOO_SLOW,
+} from "../leases/election.ts";
 import {
   belongsToOtherJob,
   isSameRun,
@@ -73,6 +81,11 @@ export class Job implements Contender {
       this.#isRunning = true;
       this.#logStart(lease);
       return { kind: "start", lease, run: formatTime(this.#claimedDueMs) };
+    } else if (nowMs >= this.#startDeadlineMs && this.#election.isTooSlow && this.#instance !== null) {
+      this.options.log(TOO_SLOW, true);
+      this.#exitCode = ELECT_EXIT.notStarted;
+      this.#recordResult(true, nowMs, RELEASE_MS);
+      return this.next(nowMs);
     } else if (lease === null && nowMs >= this.#startDeadlineMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
       if (!this.#election.mustOutstay(this.#startDeadlineMs, nowMs)) return { kind: "exit", code: this.#giveUp(nowMs) };
       this.#isFreeingKey = !this.options.stretchesWait;

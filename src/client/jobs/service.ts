@@ -1,7 +1,15 @@
 import type { ProposeOutcome } from "../client.ts";
 import { type ClaimRead, foreignContent } from "../leases/claim.ts";
 import { type Contender, type ContenderOptions, ELECT_EXIT, type Step, withinWait } from "./contender.ts";
-import { DISPLACED, Election, keyLeaseNotice, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
+import {
+  DISPLACED,
+  Election,
+  keyLeaseNotice,
+  type Lease,
+  RELEASE_MS,
+  renewalMs,
+  TOO_SLOW,
+} from "../leases/election.ts";
 import { clearingNotice, silenceNotice, wrongKeyNotice } from "./notices.ts";
 
 export interface ServiceOptions extends ContenderOptions {
@@ -51,6 +59,11 @@ export class Service implements Contender {
           this.#phase = "running";
           this.options.log(`elected: running the command, fencing token ${lease.fence}`, false);
           return { kind: "start", lease, run: null };
+        }
+        if (nowMs >= this.options.waitMs && this.#election.isTooSlow && this.#instance !== null) {
+          this.options.log(TOO_SLOW, true);
+          [this.#phase, this.#code] = ["releasing", ELECT_EXIT.notStarted];
+          return this.next(nowMs);
         }
         this.#isLate ||= lease === null && step.kind !== "try" && this.#hasRead && nowMs >= this.options.waitMs;
         if (!this.#isLate) break;

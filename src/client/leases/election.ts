@@ -52,6 +52,8 @@ export function renewalMs(ttlMs: number): number {
 export const DISPLACED =
   "the key changed while the lease was valid: it was deleted or taken, its key lease was revoked, or the cluster was recovered. If another holder took over, the two may have overlapped";
 
+export const TOO_SLOW = "the command was not started in time: the writes are too slow for its ttl";
+
 /** Why a contender waits without a limit. */
 export function keyLeaseNotice(id: string): string {
   return `the Consul session or key lease ${id} holds the key`;
@@ -227,12 +229,15 @@ export class Election {
     this.#seen = null;
   }
 
+  /** Whether the writes are too slow to ever give a fresh lease. */
+  get isTooSlow(): boolean {
+    return this.#slowMs.length === SLOW_WRITES;
+  }
+
   /** Records a write's latency. After several slow writes in a row, returns a ttl recommendation, once. */
   adviceOn(tookMs: number): string | null {
-    if (this.#hasAdvised) return null;
-    if (tookMs <= SLOWEST_WRITE_FRACTION * this.ttlMs) this.#slowMs = [];
-    else this.#slowMs.push(tookMs);
-    if (this.#slowMs.length < SLOW_WRITES) return null;
+    this.#slowMs = tookMs <= SLOWEST_WRITE_FRACTION * this.ttlMs ? [] : [...this.#slowMs, tookMs].slice(-SLOW_WRITES);
+    if (this.#hasAdvised || !this.isTooSlow) return null;
     this.#hasAdvised = true;
     const longest = Math.max(...this.#slowMs) / 1000;
     const advisedTtl = Math.ceil(ADVISED_WRITES * longest);

@@ -111,13 +111,17 @@ longTest("service, slow writes: elect suggests a --ttl that works", async () => 
   assertEquals([hosts.runs.length - length, hosts.runs.at(-1)!.endMs, good.warnings], [1, Infinity, []]);
 });
 
-systemTest("job, slow writes: elect suggests a longer --ttl", async () => {
-  await using hosts = await Hosts.create();
-  hosts.runtime.delayMs = 150;
-  const slow = await hosts.job("a", { tookMs: 1000 }, { ttlMs: 2000, waitMs: 20_000 });
-  assertEquals(await hosts.runtime.run(slow.left), 124);
-  assertMatch(slow.warnings[0]!, /use --ttl \d+ on all machines$/);
-});
+// A write takes four delays: somewhat too long for a fresh lease, just long enough to renew it, or too long for any.
+for (const [kind, delayMs] of [["job", 140], ["job", 150], ["job", 400], ["service", 140], ["service", 400]] as const) {
+  systemTest(`${kind}, writes of ${4 * delayMs} ms: elect suggests a longer --ttl, and keeps to --wait`, async () => {
+    await using hosts = await Hosts.create();
+    hosts.runtime.delayMs = delayMs;
+    const slow = await hosts[kind]("a", { tookMs: 1000 }, { ttlMs: 2000, waitMs: 20_000 });
+    await hosts.advance(30_000);
+    assertEquals([slow.code, hosts.runs], [124, []]);
+    assertMatch(slow.warnings[0]!, /use --ttl \d+ on all machines$/);
+  });
+}
 
 systemTest("job, a window of seconds: a start early in the minute is not reported as late", async () => {
   await using hosts = await Hosts.create();
