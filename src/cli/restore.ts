@@ -1,11 +1,13 @@
 import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
 import { AT, inputOf } from "./backup/open_input.ts";
+import { COLLECTION_OPTIONS, mergeOptionsOf, restoreCollection } from "./backup/collection_command.ts";
 import { Deletion } from "./backup/deletion.ts";
 import { parseStrip, selectItems } from "./backup/selection.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
 import { readIfArchive } from "../backup/archive/reader.ts";
 import { exportFormat, readAs } from "../backup/import/formats.ts";
 import type { Backup } from "../backup/item.ts";
+import { refuseSeveral } from "./shared/arguments.ts";
 import { type Command, command } from "./shared/command.ts";
 
 export const restore: Command = command({
@@ -17,6 +19,7 @@ export const restore: Command = command({
     "strip-prefix OLD": "restore only the keys that begin with OLD, and remove OLD from them",
     delete: "also delete the keys that the backup lacks",
     ...AT,
+    ...COLLECTION_OPTIONS,
     ...LOAD_OPTIONS,
   },
   help: [
@@ -27,15 +30,23 @@ export const restore: Command = command({
     "A state machine's keys, under _machine/, are restored as a whole, and the machine refuses commands until that is finished. " +
     "If its items differ from those in the backup, replacing them needs both --overwrite and --delete. " +
     "A state machine also takes the backup of an older version, and then migrates it.",
+    "--collection undoes a bad release instead. It puts items or their --fields back one by one, beside the " +
+    "application's writes, and runs none of its commands. A dry run shows the differences.",
     LOAD_EXIT_CODES,
   ],
   examples: {
     "paxos restore values.json": "into a new cluster",
     "paxos restore values.json --prefix app/ --overwrite --delete": "roll app/ back",
     "paxos restore archive.db --at '10m ago' --overwrite --delete --dry-run": "see what going back would change",
+    "paxos restore archive.db --at '2h ago' --collection orgs --fields tax":
+      "put one field back, and keep other writes",
   },
 }, async (given, terminal) => {
   using load = new LoadCommand(given, terminal);
+  const merge = mergeOptionsOf(given);
+  for (const name of ["prefix", "strip-prefix", "hold-actions"] as const) {
+    refuseSeveral({ "--collection": given.collection, [`--${name}`]: given[name] });
+  }
   const strip = parseStrip(given["strip-prefix"]);
   const { prefix = strip } = given;
   if (!prefix.startsWith(strip)) {
@@ -44,8 +55,16 @@ export const restore: Command = command({
     );
   }
   const advice = "Name a file that `paxos backup` wrote, or use `paxos kv import`";
-  using backup: Backup = readIfArchive(given.FILE, given.at, load) ??
+  const archived = readIfArchive(given.FILE, given.at, load);
+  using backup: Backup = archived ??
     readAs(await inputOf(terminal, given.FILE, "the backup", advice), exportFormat, load);
+  if (merge !== null) {
+    using until = given.until === undefined ? null : readIfArchive(given.FILE, given.until, load);
+    if (until !== null && until.point.position < archived!.point.position) {
+      throw new UsageError("--until is before the point that is restored: name the start of the mistake with --at");
+    }
+    return await restoreCollection([backup, until], merge, given, load, terminal);
+  }
   const selection = { only: prefix, strip, add: "" };
   const source = selectItems(backup, selection, load);
   const { count } = source;

@@ -44,7 +44,6 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
 
   const guide = Deno.readTextFileSync(new URL("../../src/docs/guides/archive.md", import.meta.url))
     .replace(/2027-02-01[T ]08:10/g, release);
-  Deno.writeTextFileSync(`${cwd}/repair.sql`, /^```sql\n(.*?)^```/ms.exec(guide)![1]!);
   const [age, questions, repair, restore] = Array.from(
     guide.matchAll(/runs it -->\s+```sh\n(.*?)^```/gms),
     (m) => m[1],
@@ -58,12 +57,8 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
   // The follower may lag, so the query can show an item that has changed since.
   await follower[Symbol.asyncDispose]();
   await billing.do("update", ["racing", { status: "closed" }]);
-  assertMatch(await run(repair), /^(_machine\S+\t\S+Z\t(7|19)\n){4}.*not repaired: _machine\/orgs\/racing\n$/s);
+  assertMatch(await run(repair), /^(would replace _machine.*: taxPercent 0 -> (7|19)\n){4}dry run.*wrote 4 keys/s);
   const expected = ["acme past_due 19", "changed active 7", "exempt active 0", "new active 0", `${odd} active 19`];
-  assertEquals(await billing.ask("all"), [...expected, "racing closed 0"]);
-  await using restarted = follow(await cluster.servers.client(), `${cwd}/archive.db`);
-  await restarted.caughtUp();
-  await run(repair);
   assertEquals(await billing.ask("all"), [...expected, "racing closed 19"]);
   assertMatch(await run(restore), /is an intact archive.*would delete _machine\/orgs\/new/s);
 }, { needs: ["sqlite3", "bash"] });

@@ -1,5 +1,5 @@
-// Checks a whole archive, and reads the versions of one key.
-import type { OnProgress } from "../item.ts";
+// Checks a whole archive, and reads the versions of keys.
+import type { Item, OnProgress } from "../item.ts";
 import { type Database, UnreadableArchive } from "./database.ts";
 import { FIND_NAME, hashOf, type LogRow, nameOf, textOf, type Version, versionOf } from "./format.ts";
 import { type PeriodSpan, SPANS } from "./points.ts";
@@ -37,6 +37,20 @@ export function versionsOf(database: Database, key: string, before: number, limi
     (SELECT revision, time FROM _log WHERE name = l.name AND position > l.position ORDER BY position LIMIT 1)
     ORDER BY position DESC LIMIT ?`;
   return database.all<HashedRow>(sql, ...nameOf(key), before, limit).map((row) => checked(database, key, row));
+}
+
+/** Yields the values that a collection's items were given after one position and up to another, oldest first. */
+export function* valuesBetween(
+  database: Database,
+  collection: string,
+  from: number,
+  to: number,
+): Generator<Item, void> {
+  const sql = `SELECT * FROM _log CROSS JOIN _names n ON n.id = name
+    WHERE position > ? AND position <= ? AND collection = ? AND value IS NOT NULL ORDER BY position`;
+  for (const row of database.iterate<HashedRow & { store_key: string }>(sql, from, to, collection)) {
+    yield checked(database, textOf(row.store_key), row).item!;
+  }
 }
 
 function checked(database: Database, key: string, row: HashedRow): Version {

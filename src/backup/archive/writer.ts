@@ -1,6 +1,6 @@
 // Appends to an archive. Each point is one transaction, so a crash or a full disk leaves the previous point.
 import { chmodSync, closeSync, openSync, realpathSync, statSync } from "node:fs";
-import { compareKeys } from "../../common/key_order.ts";
+import { aligned } from "../aligned.ts";
 import { isSameContent } from "../../store/rows/row.ts";
 import { ConfigurationError, ignoreErrors, osCode, ReportedError } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
@@ -163,7 +163,7 @@ export class ArchiveWriter implements Disposable {
       const id = database.run("INSERT INTO _periods VALUES (NULL, ?, ?, ?, ?)", cluster, cluster_id, machine, prefix);
       this.period = { ...period, id };
       let count = 0;
-      for (const [key, before, item] of paired(old, items)) {
+      for (const [key, before, item] of aligned(old, items)) {
         const isSame = before && item && before.value === item.value && isSameContent(before, item);
         if (!isSame) this.#add({ key, revision: stamp.revision, time: stamp.time, item });
         if (++count % KEYS_PER_STEP === 0) yield;
@@ -247,19 +247,4 @@ export class ArchiveWriter implements Disposable {
       : "Check that its directory exists, has room, and may be written by this user";
     return new ReportedError(`Cannot write the archive ${this.path}: ${reasonOf(error)}. ${advice}.`, { cause: error });
   }
-}
-
-/** Joins two sequences that are in key order. */
-function* paired(old: Iterable<Item>, items: Iterable<Item>): Generator<[string, Item | null, Item | null], void> {
-  const rest = old[Symbol.iterator]();
-  let next = rest.next();
-  for (const item of items) {
-    for (; !next.done && compareKeys(next.value.key, item.key) < 0; next = rest.next()) {
-      yield [next.value.key, next.value, null];
-    }
-    const before = !next.done && next.value.key === item.key ? next.value : null;
-    if (before) next = rest.next();
-    yield [item.key, before, item];
-  }
-  for (; !next.done; next = rest.next()) yield [next.value.key, next.value, null];
 }

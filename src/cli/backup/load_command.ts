@@ -69,7 +69,7 @@ export class LoadCommand implements ReadOptions, Disposable {
   async run({ source, origin, isIntact, success, deletion, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun, "hold-actions": holdActions } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
-    const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
+    const report = this.report(wording);
     const code = await withClient(terminal, this.given, async (client, { configuration }) => {
       // Until the first write, a signal may end the process. After it, the command must report, and reopen a machine
       // that it has only compared.
@@ -145,8 +145,17 @@ export class LoadCommand implements ReadOptions, Disposable {
         return report.stopped(error.failure, false);
       }
     }, { taskTimeoutMs: options.timeoutMs });
+    return this.finish(code, report);
+  }
+
+  report(wording: Wording): LoadReport {
+    return new LoadReport(wording, this.given["dry-run"], this.terminal.isInteractive, this.#print, this.warn);
+  }
+
+  /** Prints the report for `--json`, and returns the exit code. */
+  finish(code: number, report: LoadReport): number {
     this.#progress.clear();
-    if (this.given.json) terminal.print(JSON.stringify({ complete: code === EXIT.done, ...report.toJson() }));
+    if (this.given.json) this.terminal.print(JSON.stringify({ complete: code === EXIT.done, ...report.toJson() }));
     return code;
   }
 

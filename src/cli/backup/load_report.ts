@@ -15,6 +15,7 @@ export interface Wording {
 /** Up to this many changed keys are named. A dry run names all. */
 const MAX_LISTED_KEYS = 20;
 
+const OTHER_VALUE = "the cluster has another value: to replace it, add --overwrite";
 const VERBS: Partial<Record<Action, string>> = {
   create: "create",
   replace: "replace",
@@ -45,14 +46,15 @@ export class LoadReport implements LoadListener {
     return Object.values(this.#counts).reduce((sum, count) => sum + count);
   }
 
-  settled([action, { key }]: Change): void {
+  /** `difference` is for a dry run. */
+  settled([action, { key }]: Change, difference?: string): void {
     const verb = VERBS[action];
     if (verb !== undefined) {
       this.#counts[verb]!++;
-      if (this.isDryRun) this.print(`would ${verb} ${this.#nameOf(key)}`);
+      if (this.isDryRun) this.print(`would ${verb} ${this.#nameOf(key)}${difference ? `: ${difference}` : ""}`);
       else if (this.#named.length <= MAX_LISTED_KEYS) this.#named.push(`${verb}d ${this.#nameOf(key)}`);
     } else if (action === "same") this.unchanged++;
-    else if (action === "conflict") this.#conflict(key);
+    else if (action === "conflict") this.refuse(key, OTHER_VALUE);
     else if (action === "expiring") this.kept++;
     else {
       this.kept++;
@@ -61,8 +63,7 @@ export class LoadReport implements LoadListener {
     }
   }
 
-  #conflict(key: string): void {
-    const reason = "the cluster has another value: to replace it, add --overwrite";
+  refuse(key: string, reason: string): void {
     this.note(`${this.#nameOf(key)} ${this.isDryRun ? "would not be" : "was not"} ${this.wording.verb}: ${reason}`);
     this.#skipped++;
     this.code = EXIT.no;

@@ -23,6 +23,7 @@ import { listCollections, rightToCollection } from "./key_counts.ts";
 import { checkPage } from "../deploys/restore_check.ts";
 import { CHECK_QUERY } from "../../protocol/requests.ts";
 import { REPAIR, repair } from "./repair.ts";
+import { REVERT, revert } from "./revert.ts";
 
 /** The fields of an argument that has not been validated yet. */
 type Fields = Readonly<Record<string, unknown>>;
@@ -81,6 +82,7 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
   // Cancelling a timer and repairing an item are the means to get a failed migration going again.
   [".timers.cancel", { ...ON_TIMERS, run: cancelTimers, inMigration: "runs" }],
   [REPAIR, { ...COMMAND, run: repair, inMigration: "if halted" }],
+  [REVERT, { ...COMMAND, run: revert }],
   // A retry may exceed the quota, because it adds only a few bytes to each row, and lets the workers delete those rows.
   [".timers.retry", { ...ON_TIMERS, run: retryTimers, causes: retriedAs, inFullStore: true }],
   [".actions.due", { kind: "query", run: actionsDue, right: rightToAction }],
