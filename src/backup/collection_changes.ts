@@ -69,7 +69,8 @@ export function beforeWrongValue(
 /** Example: `taxPercent 0 -> 19, note "x" -> (none)`. */
 export function describeDifference({ from, to }: Reversion): string {
   const show = (text: string | null | undefined): string => text ?? "(none)";
-  const [before, after] = [membersOf(from), membersOf(to)];
+  const before = membersOf(from);
+  const after = membersOf(to);
   if (before === null || after === null) return `${show(from)} -> ${show(to)}`;
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((field) => {
     const [old, text] = [before, after].map((members) => JSON.stringify(members.get(field)));

@@ -25,7 +25,6 @@ import { counted } from "../../system/platform/counted.ts";
 import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
 import { type Given, refuseSeveral, timeoutMs } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
-import { EXIT } from "../shared/command.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { LOAD_OPTIONS, LoadCommand } from "./load_command.ts";
 
