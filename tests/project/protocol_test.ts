@@ -38,13 +38,13 @@ function conversations(): Line[][] {
 }
 
 /**
- * Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums.
- * It also removes the tab before an entry, which a reader could not see.
+ * Blanks the fields that vary between runs: process ID, version, times, durations, the host's capacity and periodic
+ * checksums. It also removes the tab before an entry, which a reader could not see.
  */
 const comparable = (text: string): string =>
   text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
     .replace(/"program":"[^"]*"/, '"program":""').replace(/,"saveMs":\d+/, "").replace(/,"capacity":\[.*?\]/, "")
-    .replace(/,"space":\{.*?\}/, "").replace("\t", "")
+    .replace(/,"space":\{.*?\}/, "").replace("\t", "").replace(/\b\d{13}\b/g, "0")
     .replace(/,"checksum":\{.*?\}(,"earlierChecksums":\[.*?\]\])?/, "");
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */
