@@ -51,8 +51,8 @@ export function isBookkeeping(key: string): boolean {
 
 /**
  * Returns whether a restore must delete this key if its source lacks it: a recurrence would run twice, a layout would
- * describe other items, a kept answer would confirm a command whose effect is gone, and the others describe the source's
- * actions and timers.
+ * describe other items, a kept answer would confirm a command whose effect is gone, and the others describe the
+ * source's actions and timers.
  */
 export function isTiedToState(key: string): boolean {
   return isRecurrenceKey(key) || key === LAYOUT_KEY || key === SALT_KEY ||

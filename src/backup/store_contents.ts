@@ -79,7 +79,9 @@ export async function describeStore(
   return await statusOrThrow(client, node, options);
 }
 
-/** Returns the time by which a cluster runs its timers, because this host's clock may be wrong. Throws a `ReadError`. */
+/**
+ * Returns the time by which a cluster runs its timers, because this host's clock may be wrong. Throws a `ReadError`.
+ */
 export async function clusterTime(client: PaxosClient, options: CallOptions): Promise<number> {
   const { node } = orThrow(await client.kv.get(client.probeKey, { ...options, keysOnly: true }));
   const { timeAheadMs = 0 } = await statusOrThrow(client, node, options);

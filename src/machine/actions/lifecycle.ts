@@ -16,9 +16,9 @@
 // | any                    | A command or an operator cancels it          | ended            | `cancelAction`  |
 //
 // A command creates a pending action, and a restore or a timer that it has held creates a held one. "Lapsed" is running
-// or suspect after the claim's time. "Claimed" is any state in which the worker's token is still current, which includes
-// lapsed and abandoned. A recording action has only a timer with its result, which can wait for a migration or for
-// space, or fail and be retried, without repeating the side effect.
+// or suspect after the claim's time. "Claimed" is any state in which the worker's token is still current, which
+// includes lapsed and abandoned. A recording action has only a timer with its result, which can wait for a migration or
+// for space, or fail and be retried, without repeating the side effect.
 //
 // Two properties follow (C18 in safety.md). Every action ends or waits for an operator, because each claim uses up an
 // attempt that only `release` gives back. A cancelled action has no effect afterwards, because no row of it remains.

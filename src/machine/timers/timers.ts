@@ -67,7 +67,8 @@ export function timersOf(
       const value = timerCall(name, argument, commands, deploy?.timerVersion && version);
       check(name, value);
       const time = paddedTime(Math.max(Math.ceil(at), now + 1));
-      // The time and revision change if this call runs again after a restore, so its actions derive their IDs from this.
+      // The time and revision change if this call runs again after a restore, so its actions derive their IDs from
+      // this.
       const origin = timerKey === null ? "" : `-${derive(name, null)}`;
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}${origin}`;
