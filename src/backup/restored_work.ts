@@ -38,7 +38,7 @@ export interface WorkOptions {
   readonly holds: "nothing" | "due" | "all";
   /** Whether the nodes have a later version than the items. */
   readonly migrates?: boolean;
-  /** The value of `SALT_KEY` if the source has none. With `null`, the result has none. */
+  /** The value of `SALT_KEY` if the source has work, and no such key. With `null`, the result has none. */
   readonly salt?: string | null | undefined;
   warn(text: string): void;
 }
@@ -63,7 +63,7 @@ export function isWorkKey(key: string): boolean {
 
 /** Returns the items with their work held, and with a wrong clock corrected. */
 export function restoredWork(source: Items, options: WorkOptions): RestoredWork {
-  const { now, salt } = options;
+  const { now } = options;
   const clock = observeClock(source, options);
   // If the two clocks disagree, nothing shows how far the old cluster has got.
   const holds = options.holds === "due" && clock.leadMs > 0 ? "all" : options.holds;
@@ -76,6 +76,7 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
   const set = (key: string, value: string): void => sorted.add([key, value]);
   let migrates = options.migrates;
   let replaced = 0;
+  let salt: string | null | undefined;
 
   function addRestoredAction(action: Action): void {
     const held = action.held || isToHold(hasBegun(action) || action.at <= now) || undefined;
@@ -98,22 +99,22 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
     timers.set(name, (timers.get(name) ?? 0) + 1);
   }
 
-  if (salt) set(SALT_KEY, salt);
   for (const [item, action] of ownRows(source)) {
     const { key, value, ...rest } = item;
     const timer = splitTimerKey(key);
     replaced++;
     if (key === LAYOUT_KEY) migrates ||= parseLayout(value).steps.length > 0;
+    if (isWorkKey(key)) salt ??= options.salt;
     // Queue rows, shared claims and marks are dropped, because each action and timer gets the rows for its state.
     if (action !== null) addRestoredAction(action);
     else if (timer !== null) addRestoredTimer(item, ...timer);
     else if (key.startsWith(HOLD_PREFIX)) marks.set(key.slice(HOLD_PREFIX.length), value as Hold);
+    else if (key === SALT_KEY) salt = value;
     else if (key.startsWith(RECURRING_PREFIX) || key.startsWith(RESULT_PREFIX)) {
       set(key, clock.correctTimer(value, false));
-    } else if (!key.startsWith(QUEUE_PREFIX) && !key.startsWith(SHARED_PREFIX) && (key !== SALT_KEY || salt !== null)) {
-      sorted.add([key, value, rest]);
-    }
+    } else if (!key.startsWith(QUEUE_PREFIX) && !key.startsWith(SHARED_PREFIX)) sorted.add([key, value, rest]);
   }
+  if (salt && options.salt !== null) set(SALT_KEY, salt);
   if (migrates && (isToHold(true) || marks.has(MIGRATION))) set(HOLD_PREFIX + MIGRATION, "once");
 
   function* items(): Generator<Item, void> {

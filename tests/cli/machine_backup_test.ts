@@ -118,7 +118,8 @@ systemTest("restore loads a machine's items all together or not at all", async (
     const killed = restorer();
     const close = killed.close.bind(killed);
     killed.close = () => call("add", "a").then(() => close());
-    using plan = await planWrites(client, { count: 5, items: () => items }, { overwrite: true }, undefined, killed);
+    const replacing = { overwrite: true, deletePrefix: "" };
+    using plan = await planWrites(client, { count: 5, items: () => items }, replacing, undefined, killed);
     assertEquals(plan.writes, 1);
     assertEquals(await call("add", "c"), "not_chosen");
     await restore(1, BACKUP);
@@ -131,7 +132,11 @@ systemTest("restore loads a machine's items all together or not at all", async (
     client.kv.txn = (...given) => call("add", "a").then(() => (client.kv.txn = txn)(...given));
     await using late = restorer();
     late.check(running, HEADER);
-    await assertRejects(() => late.close({ count: items.length, items: () => items }), Error, "cannot be merged");
+    await assertRejects(
+      () => late.prepare({ count: items.length, items: () => items }, false, {}),
+      Error,
+      "cannot be merged",
+    );
   });
 
   await t.step("SIGINT while restore compares the items reopens the machine unchanged", async () => {

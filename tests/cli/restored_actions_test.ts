@@ -73,17 +73,19 @@ async function startPost(from?: string) {
   return { ...cluster, send, claim };
 }
 
-systemTest("a restore counts the actions that will run, and can hold them until they are released", async (t) => {
+systemTest("a restore holds the actions of another cluster until they are released", async (t) => {
   await using cluster = await startPost();
   const { restore, run, claim, send } = cluster;
   const old = busyAt(Date.now() - HOUR_MS);
   const backup = backupOf(old);
 
   await t.step("restore --dry-run and kv import count the backup's actions by name", async () => {
-    assertStringIncludes(await restore(0, backup, "--dry-run"), "have run since the backup: 3 mail, 1 ping.");
-    const [json] = (await run(0, ["kv", "import", "-", "--dry-run", "--json", HOLD], backup)).split("\n");
+    const text = await restore(0, backup, "--dry-run");
+    assertStringIncludes(text, "would be held, so no worker would get them: 4 mail, 1 ping");
+    assertStringIncludes(text, "machine retry --all --state held");
+    const [json] = (await run(0, ["kv", "import", "-", "--dry-run", "--json"], backup)).split("\n");
     const counts = (name: string, held: number) => ({ name, runnable_count: 0, held_count: held });
-    assertEquals(JSON.parse(json!).actions, [counts("mail", 3), counts("ping", 1)]);
+    assertEquals(JSON.parse(json!).actions, [counts("mail", 4), counts("ping", 1)]);
   });
 
   await t.step("an interrupted restore gives workers no actions, and can be repeated to hold them", async () => {
@@ -93,19 +95,18 @@ systemTest("a restore counts the actions that will run, and can hold them until 
     const written = Object.entries(valuesOf(old)).filter(([key]) => key.includes("actions/"));
     await killed.txn(written.map(([key, value]) => ({ op: "set", key, value })));
     assertEquals(await claim(), undefined);
-    const text = await restore(0, backup, HOLD);
-    assertStringIncludes(text, "no worker will get them: 3 mail, 1 ping");
+    const text = await restore(0, backup);
+    assertStringIncludes(text, "no worker will get them: 4 mail, 1 ping");
     assertStringIncludes(text, "machine retry --all --state held");
     assert(!text.includes("index rows"), text);
     assertEquals(await claim(), 0);
-    assertStringIncludes(await run(1, ["doctor"]), "4 actions are held");
-    assertStringIncludes(await run(0, ["status"]), "4 actions are held");
+    assertStringIncludes(await run(1, ["doctor"]), "5 actions are held");
+    assertStringIncludes(await run(0, ["status"]), "5 actions are held");
   });
 
   await t.step("held actions stay held after a repeated restore, and in a later backup", async () => {
     // Only the layout differs, in which the nodes have recorded their build.
-    assertStringIncludes(await restore(0, backup, HOLD), "replaced _machine/.layout\nwrote 1 key");
-    assertStringIncludes(await restore(1, backup, ...REPLACE), "it would release actions");
+    assertStringIncludes(await restore(0, backup), "replaced _machine/.layout\nwrote 1 key");
     assertStringIncludes(await restore(0, await cluster.backup(), ...REPLACE), "no worker will get them");
     assertEquals(await claim(), 0);
   });
@@ -113,37 +114,103 @@ systemTest("a restore counts the actions that will run, and can hold them until 
   await t.step("held actions can be released or cancelled, and another restore holds them again", async () => {
     await send(".timers.retry", { state: "held", name: "mail" });
     assertEquals(await claim(), 3);
+    assertStringIncludes(await run(0, ["machine", "actions", "--state", "failed"]), "no such address");
     await send(".timers.cancel", { state: "held" });
     assert(!(await run(0, ["status"])).includes("held"));
-    await restore(0, backup, HOLD, ...REPLACE);
+    await restore(0, backup, ...REPLACE);
     assertEquals(await claim(), 0);
   });
 });
 
-systemTest("recover holds the actions of a backup, and refuses to hold those of a state file", async () => {
+const AHEAD = { inMs: HOUR_MS };
+
+systemTest("a rollback holds what was due, and all work only with --hold-actions", async () => {
+  await using cluster = await startPost();
+  const { restore, run, send } = cluster;
+  for (const order of [{}, AHEAD, { name: "record", ...AHEAD }]) await send("order", order);
+  const backup = await cluster.backup();
+  const counts = async (...flags: string[]) => {
+    const { actions, timers } = JSON.parse((await restore(0, backup, "--json", ...flags)).split("\n")[0]!);
+    return { actions, timers };
+  };
+  const due = { actions: [{ name: "mail", runnable_count: 1, held_count: 1 }], timers: undefined };
+  // The stored items differ from those that it writes only in their holds, so it needs no --overwrite.
+  assertEquals(await counts(), due);
+  assertEquals(await cluster.claim(), 0);
+  assertEquals(await counts(HOLD), {
+    actions: [{ name: "mail", runnable_count: 0, held_count: 2 }],
+    timers: [{ name: "record", held_count: 1 }],
+  });
+  assertStringIncludes(await restore(0, backup, HOLD), "the actions that they lead to will be held: 1 record");
+  assertStringIncludes(await run(0, ["machine", "timers", "--state", "held"]), "record");
+  assertEquals(await counts(), due);
+  await run(1, ["machine", "timers", "--state", "held"]);
+});
+
+systemTest(
+  "a rollback goes by the cluster's time once the machine is closed, and not by this host's clock",
+  async () => {
+    await using cluster = await startPost();
+    const { client } = cluster;
+    await cluster.send("order", AHEAD);
+    const items = Object.entries(await cluster.values()).map(([key, value]) => ({ key, value }));
+    await using restore = cluster.restorer();
+    restore.check((await client.status("A"))!.machine!, HEADER);
+    const status = client.status.bind(client);
+    client.status = async (...given) => {
+      const found = await status(...given);
+      return found && restore.isClosed ? { ...found, clockMs: Date.now() + 2 * HOUR_MS } : found;
+    };
+    await restore.prepare({ count: items.length, items: () => items }, false, { savedBy: client.clusterId });
+    assertEquals(restore.work!.actions, [{ name: "mail", runnable: 0, held: 1 }]);
+  },
+);
+
+systemTest("recover holds what was due in a backup, and all of it if the cluster is unknown", async () => {
   await using cluster = await startPost();
   const path = `${cluster.servers.directory}/backup.json`;
-  Deno.writeTextFileSync(path, backupOf(busyAt(Date.now() - HOUR_MS)));
-  assertStringIncludes(await cluster.run(0, ["recover", "A", "--from", path, "--dry-run"]), "3 mail, 1 ping");
-  await cluster.recover("--from", path, HOLD);
+  const old = busyAt(Date.now() - 60_000);
+  old.order(AHEAD);
+  const dryRun = (...flags: string[]) => cluster.run(0, ["recover", "A", "--from", path, "--dry-run", ...flags]);
+  Deno.writeTextFileSync(path, backupOf(old));
+  assertStringIncludes(await dryRun(), "5 mail, 1 ping");
+  Deno.writeTextFileSync(path, fileOf(valuesOf(old), { backup_machine: "post", cluster_id: "original" }));
+  assertStringIncludes(await dryRun(HOLD), "5 mail, 1 ping");
+  assertStringIncludes(await dryRun(), "4 mail, 1 ping");
+  await cluster.recover("--from", path);
   assertEquals(await cluster.claim(), 0);
+  assertEquals((await cluster.values())["_machine/.salt"], "original");
   await cluster.send(".timers.retry", { state: "held" });
   assertEquals(await cluster.claim(), 3);
+});
+
+systemTest("recover holds what was due in a state file, unless it has the files of a majority", async () => {
+  await using cluster = await startPost();
   const { servers } = cluster;
-  await servers.until("B has a vote", () => servers.running.get("B")!.node.membership.voter.hasVote);
+  for (const order of [{ count: 2 }, AHEAD]) await cluster.send("order", order);
+  assertEquals(await cluster.claim(), 2);
+  await cluster.send("order", {});
+  const { clusterId } = cluster.client;
   await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
-  assertStringIncludes(await cluster.run(2, ["recover", "A", HOLD]), "needs --from with a backup");
-  const warns = async (...args: string[]) =>
-    (await cluster.run(0, ["recover", "A", "--dry-run", ...args])).includes("workers will run those in this copy");
-  // The files of a majority have the result of every action.
-  assertEquals([await warns("--from", `${servers.directory}/test/A.json`), await warns()], [true, false]);
+  const held = async (...args: string[]) =>
+    /get them: (.*)/.exec(await cluster.run(0, ["recover", "A", "--dry-run", ...args]))?.[1];
+  const oneFile = ["--from", `${servers.directory}/test/A.json`];
+  assertEquals([await held(), await held(HOLD), await held(...oneFile)], [undefined, "4 mail", "3 mail"]);
+  await cluster.recover(...oneFile);
+  assertEquals((await cluster.values())["_machine/.salt"], clusterId);
+  const worker = await servers.client();
+  const claim = async (): Promise<number> =>
+    JSON.parse(Object(await worker.propose('[".actions.claim",{"name":"mail","limit":9}]')).result).actions.length;
+  assertEquals(await claim(), 0);
+  await cluster.run(0, ["machine", "retry", "--all", "--state", "held"]);
+  assertEquals(await claim(), 3);
 });
 
 systemTest("load can hold actions, and a released action keeps its due time", () => {
   const old = busyAt(START_MS);
   old.order({ inMs: HOUR_MS });
   const { post } = reloaded(old, true);
-  assertEquals(post.states().sort(), ["failed", "held", "held", "held", "held", "held"]);
+  assertEquals(post.states().sort(), ["held", "held", "held", "held", "held", "held"]);
   assertEquals(post.claim(), []);
   post.do(".timers.retry", { state: "held" });
   assertEquals(post.claim({ limit: 9 }).length, 3);
@@ -152,9 +219,14 @@ systemTest("load can hold actions, and a released action keeps its due time", ()
 systemTest("restore and recover do not wait for the old cluster's wrong clock", async () => {
   const backup = backupOf(busyAt(Date.now() + YEAR_MS));
   await using cluster = await startPost(backup);
-  assertEquals(await cluster.claim(), 3);
+  const claimsOnRelease = async () => {
+    assertEquals(await cluster.claim(), 0);
+    await cluster.send(".timers.retry", { state: "held" });
+    return await cluster.claim();
+  };
+  assertEquals(await claimsOnRelease(), 3);
   assertStringIncludes(await cluster.restore(0, backup, ...REPLACE), "about 365 days ahead");
-  assertEquals(await cluster.claim(), 3);
+  assertEquals(await claimsOnRelease(), 3);
 });
 
 systemTest("a restore reschedules work that was due by the old cluster's fast clock, and keeps later work", () => {

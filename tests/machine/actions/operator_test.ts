@@ -121,7 +121,7 @@ Deno.test("waiting_actions names an action that has had no worker for a minute",
   await assertSeen(post.cluster, ALL_WELL);
 });
 
-systemTest("the actions of a restored backup run again with their IDs, and later claims are lost", async () => {
+systemTest("the actions of a restored backup are held and keep their IDs, and later claims are lost", async () => {
   await using cluster = await start(Post, undefined, 2);
   const post = cluster.client.connect(Post);
   const send = async (name: string, fields: object) =>
@@ -131,6 +131,9 @@ systemTest("the actions of a restored backup run again with their IDs, and later
   const [{ claim }] = (await send(".actions.claim", {})).actions;
   assertEquals(await send(".actions.finish", { results: [{ claim }] }), { lost: [] });
   await cluster.restore(0, backup, "--overwrite", "--delete");
+  assertEquals(await send(".actions.finish", { results: [{ claim }] }), { lost: [claim] });
+  assertEquals((await send(".actions.claim", {})).actions, []);
+  await cluster.run(0, ["machine", "retry", "--all", "--state", "held"]);
   assertEquals(await send(".actions.finish", { results: [{ claim }] }), { lost: [claim] });
   assertEquals((await send(".actions.claim", {})).actions[0].id, id);
 });
