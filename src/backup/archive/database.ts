@@ -1,15 +1,18 @@
 // Opens the SQLite file of an archive, and explains its errors.
 import { Buffer } from "node:buffer";
+import { existsSync, realpathSync } from "node:fs";
 import process from "node:process";
 import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
 import { explained } from "../../system/config/text_file.ts";
 import { ConfigurationError, ignoreErrors, osCode, osReason } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
+import { temporaryDirectory } from "../../system/storage/temporary_directory.ts";
 import { SQLITE_SIGNATURE } from "../input.ts";
 import { APPLICATION_ID, FORMAT } from "./format.ts";
+import { copyArchive, isInWalMode, isProtected, sideFilesOf, walStateOf } from "./side_files.ts";
 
-/** How long to wait for another program's lock. Readers take none that stops a writer. */
-const BUSY_MS = 5000;
+/** How long to wait for another program's lock. */
+export const BUSY_MS = 5000;
 /** The inner pages of a large archive do not fit in the default. */
 const CACHE_KB = 48_000;
 const APPLICATION_ID_OFFSET = 68;
@@ -17,10 +20,7 @@ const APPLICATION_ID_OFFSET = 68;
 /** SQLite or a checksum has found that an archive cannot be read. */
 export class UnreadableArchive extends ConfigurationError {
   constructor(path: string, reason: string) {
-    super(
-      `Cannot read the archive ${path}: ${reason}. If it is damaged, keep it, and try another point or copy. ` +
-        "SQLite also needs to create two files in its directory, unless they exist.",
-    );
+    super(`Cannot read the archive ${path}: ${reason}. If it is damaged, keep it, and try another point or copy.`);
   }
 }
 
@@ -72,14 +72,20 @@ export class Database {
   readonly #connection: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
 
-  constructor(readonly path: string, readOnly: boolean) {
+  /** `file` may be a copy of `path`. `setUp` runs before anything else reads it. */
+  constructor(readonly path: string, { readOnly = false, file = path, setUp = "" } = {}) {
     // An import would fail on older versions of Node.js, also in programs that never open an archive.
     const sqlite = process.getBuiltinModule?.("node:sqlite");
     if (!sqlite?.StatementSync?.prototype.iterate) {
       throw new ConfigurationError(`Cannot open ${path}: archives need Node.js 22.13 or later. Upgrade Node.js.`);
     }
-    this.#connection = new sqlite.DatabaseSync(path, { readOnly });
-    this.exec(`PRAGMA busy_timeout = ${BUSY_MS}; PRAGMA cache_size = -${CACHE_KB}`);
+    this.#connection = new sqlite.DatabaseSync(file, { readOnly });
+    try {
+      this.exec(`${setUp}; PRAGMA busy_timeout = ${BUSY_MS}; PRAGMA cache_size = -${CACHE_KB}`);
+    } catch (error) {
+      this.close();
+      throw error;
+    }
   }
 
   /** Throws a `ConfigurationError` unless this is an archive in our format. */
@@ -129,17 +135,50 @@ export class Database {
 
 /** Runs `read` on one snapshot of the archive, while its follower goes on. Throws a `ConfigurationError`. */
 export function readArchive<T>(path: string, read: (database: Database) => T): T {
-  let database: Database | undefined;
   try {
-    database = new Database(path, true);
-    database.exec("BEGIN");
-    database.checkFormat();
-    return read(database);
+    const file = withAdvice(path, () => realpathSync(path));
+    const wal = withAdvice(path, () => walStateOf(file));
+    const original = wal === "stale" ? null : openInPlace(path, file);
+    using directory = original ? null : withAdvice(path, () => temporaryDirectory("paxos-archive-"));
+    const database = original ?? openCopy(path, file, `${directory!.path}/archive.db`);
+    try {
+      database.exec("BEGIN");
+      database.checkFormat();
+      // An open file can still be read, and then does not outlive a process that is killed.
+      ignoreErrors(() => directory?.[Symbol.dispose]());
+      if (wal === "unmarked") checkWalFits(database, file);
+      return read(database);
+    } finally {
+      database.close();
+    }
   } catch (error) {
     throw isDamage(error) ? new UnreadableArchive(path, reasonOf(error)) : error;
-  } finally {
-    database?.close();
   }
+}
+
+/** Returns `null` if SQLite cannot use side files there, or would leave some that the archive's owner cannot write. */
+function openInPlace(path: string, file: string): Database | null {
+  const open = () => new Database(path, { readOnly: true });
+  if (!isInWalMode(file)) return open();
+  return isProtected(file) && !sideFilesOf(file).every((side) => existsSync(side)) ? null : ignoreErrors(open);
+}
+
+function openCopy(path: string, file: string, copy: string): Database {
+  if (withAdvice(path, () => copyArchive(file, copy))) return new Database(path, { readOnly: true, file: copy });
+  throw new ConfigurationError(`Cannot read the archive ${path}: a follower has just started to write it. Try again.`);
+}
+
+function checkWalFits(database: Database, file: string): void {
+  const result = ignoreErrors(() => database.get<{ integrity_check: string }>("PRAGMA integrity_check(1)"));
+  if (result?.integrity_check === "ok") return;
+  throw new ConfigurationError(
+    `${file}-wal does not fit the archive, or one of them is damaged. Move it away if the archive is a copy.`,
+  );
+}
+
+function withAdvice<T>(path: string, step: () => T): T {
+  const advice = "Check that this user may read its -wal file, and that $TMPDIR has room for a copy";
+  return explained(`the archive ${path}`, advice, step);
 }
 
 export function reasonOf(error: unknown): string {

@@ -3,6 +3,7 @@
 //
 // `_log` has the versions of all keys, in the order of their writes. The store at a position of that log consists of
 // the last version of each key up to there. Our names start with an underscore, which those of collections cannot.
+// side_files.ts adds the table `_wal`, which no query reads, and which an archive may lack.
 import { Buffer } from "node:buffer";
 import { decodeKey } from "../../machine/define/key_encoding.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";

@@ -1,11 +1,10 @@
 // Appends to an archive. Each point is one transaction, so a crash or a full disk leaves the previous point.
-import { chmodSync, closeSync, openSync, realpathSync, statSync } from "node:fs";
 import { aligned } from "../aligned.ts";
 import { isSameContent } from "../../store/rows/row.ts";
-import { ConfigurationError, ignoreErrors, osCode, ReportedError } from "../../system/platform/errors.ts";
-import { serverPlatform } from "../../system/platform/server_platform.ts";
+import { osCode, ReportedError } from "../../system/platform/errors.ts";
 import type { Item } from "../item.ts";
-import { Database, isDamage, isDatabase, reasonOf } from "./database.ts";
+import { type Database, isDamage, reasonOf } from "./database.ts";
+import { FollowedFile } from "./followed_file.ts";
 import {
   collectionView,
   columnsOf,
@@ -15,22 +14,12 @@ import {
   nameOf,
   type Period,
   type Point,
-  SCHEMA,
   textOf,
   type Version,
   versionOf,
 } from "./format.ts";
 import { prune, type Retention } from "./pruning.ts";
 import { itemsAt } from "./reader.ts";
-
-/**
- * - Applications delete what they have read back, so a commit must survive a power cut.
- * - A checkpoint after each commit keeps a copy of the main file from silently lacking hours of changes.
- * - What `--keep` drops may be personal data, so it is overwritten.
- */
-const SETTINGS = `
-  PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA wal_autocheckpoint = 1; PRAGMA secure_delete = ON;
-  PRAGMA journal_size_limit = 64000000`;
 
 /** Pruning looks at this many versions more than a commit adds, so that it catches up. */
 const PRUNING_LEAD = 5000;
@@ -53,43 +42,23 @@ export class ArchiveWriter implements Disposable {
   pruningClock: number | null = null;
   /** Whether keys under `_machine/` are items. Without a machine, anybody who may write keys could add views. */
   hasCollections = false;
-  readonly #owned = new DisposableStack();
+  readonly #file: FollowedFile;
   readonly #database: Database;
-  readonly #inode: bigint;
   #position = 0;
   #checksum = 0;
   readonly #collections = new Set<string>();
 
-  /** Creates the archive if there is none. Throws a `ReportedError`, and then has changed no existing file. */
+  /** Creates the archive if there is none. Throws a `ReportedError`, such as `ArchiveInUse`. */
   constructor(readonly path: string, private readonly warn: (text: string) => void) {
     using owned = new DisposableStack();
     try {
-      closeSync(openSync(path, "a", 0o600));
-      const stats = statSync(path, { bigint: true });
-      if (!stats.isFile() || (stats.size > 0 && !isDatabase(path))) {
-        throw new ConfigurationError(`${path} exists, and is no archive or a damaged one. Name another file.`);
-      }
-      // `sqlite3` leaves an empty file that everybody can read if it is run too early.
-      if (stats.size === 0n && stats.mode & 0o007n) chmodSync(path, 0o600);
-      this.#inode = stats.ino;
-      // SQLite locks only during a transaction, and on some systems a lock on its own file would block it.
-      const lockPath = `${realpathSync(path)}.lock`;
-      const lock = serverPlatform.files.openSync(lockPath, { write: true, create: true, mode: 0o600 });
-      owned.defer(() => lock.close());
-      if (!lock.tryLockSync(true)) {
-        throw new ReportedError(`Another process is writing ${path}. Stop it first, or name another file.`);
-      }
-      const database = this.#database = owned.adopt(new Database(path, false), (database) => database.close());
-      if (database.get<{ page_count: number }>("PRAGMA page_count")!.page_count === 0) {
-        database.exec(`BEGIN; ${SCHEMA} COMMIT`);
-      }
-      database.checkFormat();
-      database.exec(SETTINGS);
+      this.#file = owned.use(new FollowedFile(path, warn));
+      this.#database = this.#file.database;
       this.#readLast();
     } catch (error) {
       throw this.#explained(error);
     }
-    this.#owned.use(owned.move());
+    owned.move();
   }
 
   /**
@@ -99,7 +68,7 @@ export class ArchiveWriter implements Disposable {
   append(versions: readonly Version[], stamp: Stamp, retention?: Retention): boolean {
     try {
       const { id, period, position, quota } = this.last!;
-      this.#database.exec("BEGIN IMMEDIATE");
+      this.#file.begin();
       for (const [index, version] of versions.entries()) {
         // The times within a point must ascend, so one ends where the clocks have gone back.
         const { revision, time } = versions[index - 1] ?? version;
@@ -154,7 +123,7 @@ export class ArchiveWriter implements Disposable {
   ): Generator<void, void> {
     const database = this.#database;
     try {
-      database.exec("BEGIN IMMEDIATE");
+      this.#file.begin();
       const { last } = this;
       if (last && (this.period!.cluster_id !== period.cluster_id || period.isFork)) {
         database.run("UPDATE _points SET is_final = 1 WHERE id = ?", last.id);
@@ -177,7 +146,7 @@ export class ArchiveWriter implements Disposable {
 
   /** Closing rolls an unfinished transaction back. */
   [Symbol.dispose](): void {
-    this.#owned.dispose();
+    this.#file[Symbol.dispose]();
   }
 
   #add(version: Version): void {
@@ -223,11 +192,7 @@ export class ArchiveWriter implements Disposable {
   }
 
   #commit(): void {
-    // SQLite would go on writing to a file that nobody can open.
-    if (ignoreErrors(() => statSync(this.path, { bigint: true }).ino) !== this.#inode) {
-      throw new ReportedError(`${this.path} was moved, deleted or replaced. Stop this command before you do that.`);
-    }
-    this.#database.exec("COMMIT");
+    this.#file.commit();
     this.#readLast();
   }
 
@@ -244,7 +209,8 @@ export class ArchiveWriter implements Disposable {
     const advice = isDamage(error)
       ? "It keeps what it has. Start again once the disk has room, and no other program is writing it. " +
         "If `paxos verify` finds damage, follow into a new file"
-      : "Check that its directory exists, has room, and may be written by this user";
+      : "Check that its directory exists and has room, and that this user may write to it and to any .lock, -wal " +
+        "or -shm file of the archive";
     return new ReportedError(`Cannot write the archive ${this.path}: ${reasonOf(error)}. ${advice}.`, { cause: error });
   }
 }

@@ -1,10 +1,12 @@
 // What `backup --follow` does.
+import { ArchiveInUse } from "../../backup/archive/followed_file.ts";
 import { Follower } from "../../backup/archive/follower.ts";
 import { formatTime } from "../../backup/archive/times.ts";
 import { ArchiveWriter } from "../../backup/archive/writer.ts";
 import { ReadError } from "../../backup/store_contents.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
 import { refuseSeveral } from "../shared/arguments.ts";
 import { EXIT } from "../shared/command.ts";
 import { noteOutages, withLongRunningClient } from "../shared/outages.ts";
@@ -14,6 +16,7 @@ import { type SaveOptions, STANDARD_OUTPUT } from "./save_command.ts";
 import { TaskProgress } from "../shared/progress.ts";
 
 const HOUR_MS = 3_600_000;
+const REOPEN_MS = 100;
 /** How long a stopping follower may catch up. Docker kills it after 10 s. */
 const FINISH_MS = 8000;
 /** A launcher passes on a signal that its whole process group has got, so one stop can arrive twice. */
@@ -34,7 +37,8 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
   let isFinished = false;
   let lacking = "some changes";
   await withLongRunningClient(terminal, given, async (client, { configuration: { cluster } }) => {
-    using archive = new ArchiveWriter(file, note);
+    using archive = await openOnceUnused(file, note, finish);
+    if (archive === null) return EXIT.unknown;
     const { prefix: followed = prefix } = archive.period ?? {};
     if (followed !== prefix) {
       const advice = followed === "" ? "Leave --prefix out" : `Pass --prefix ${followed}`;
@@ -60,6 +64,24 @@ export async function follow(given: SaveOptions & { keep: string | undefined }, 
   if (isFinished) return EXIT.done;
   note(`error: stopped before it had caught up, so ${file} may lack ${lacking}. Run this command again to add them.`);
   return EXIT.unknown;
+}
+
+/** Returns `null` if the signal aborts first. */
+async function openOnceUnused(
+  file: string,
+  note: (text: string) => void,
+  signal: AbortSignal,
+): Promise<ArchiveWriter | null> {
+  for (let attempt = 1; !signal.aborted; attempt++) {
+    try {
+      return new ArchiveWriter(file, note);
+    } catch (error) {
+      if (!(error instanceof ArchiveInUse)) throw error;
+      if (attempt === 1) note(`still waiting: ${error.message}`);
+    }
+    await sleep(REOPEN_MS);
+  }
+  return null;
 }
 
 /** A stop signal aborts `finish`. A second one, or the end of the time for that, aborts `signal`. */

@@ -1,0 +1,186 @@
+// The file of an archive while its follower has it open. It is then in WAL mode, because with a rollback journal the
+// readers and the follower would lock each other out. At rest it is not, so that it is one file that anybody can read.
+import { chmodSync, chownSync, closeSync, openSync, realpathSync, rmSync, statSync, truncateSync } from "node:fs";
+import { ConfigurationError, ignoreErrors, ReportedError } from "../../system/platform/errors.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
+import { BUSY_MS, Database, isArchive, isDatabase, readArchive, reasonOf } from "./database.ts";
+import { SCHEMA } from "./format.ts";
+import { CREATE_MARK, isInWalMode, isProtected, nextMark, sideFilesOf, sizeOf, walStateOf } from "./side_files.ts";
+import { clearUnusedSpace } from "./unused_space.ts";
+
+/**
+ * - Applications delete what they have read back, so a commit must survive a power cut.
+ * - What `--keep` drops may be personal data, so it is overwritten.
+ */
+const SETTINGS = "PRAGMA synchronous = FULL; PRAGMA secure_delete = ON; PRAGMA wal_autocheckpoint = 0";
+/** A change of the mode writes only the header. A journal on disk could outlive a crash, and meet another copy. */
+const LEAVE_WAL = "PRAGMA journal_mode = MEMORY";
+/** Closing waits about a second for readers. */
+const CLOSING_ATTEMPTS = 50;
+const CLOSING_PAUSE_MS = 20;
+
+/** A query that began while no follower ran has locked the archive. */
+export class ArchiveInUse extends ReportedError {
+  constructor(path: string, cause: unknown) {
+    super(`another program is reading ${path} (${reasonOf(cause)})`, { cause });
+  }
+}
+
+export class FollowedFile implements Disposable {
+  readonly database: Database;
+  readonly #owned: DisposableStack;
+  /** Side files are beside the target of a link. */
+  readonly #file: string;
+  readonly #inode: bigint;
+  /** It is closed after the database, because closing it drops SQLite's locks. */
+  readonly #descriptor: number;
+  /** When the file was last written; `null` while the WAL has commits, which any connection may checkpoint. */
+  #writtenAt: bigint | null = null;
+
+  /** Creates the archive if there is none. */
+  constructor(private readonly path: string, private readonly warn: (text: string) => void) {
+    using owned = new DisposableStack();
+    closeSync(openSync(path, "a", 0o600));
+    const stats = statSync(path, { bigint: true });
+    if (!stats.isFile() || (stats.size > 0 && !isDatabase(path))) {
+      throw new ConfigurationError(`${path} exists, and is no archive or a damaged one. Name another file.`);
+    }
+    // `sqlite3` leaves an empty file that everybody can read if it is run too early.
+    if (stats.size === 0n && stats.mode & 0o007n) chmodSync(path, 0o600);
+    [this.#file, this.#inode] = [realpathSync(path), stats.ino];
+    this.#lock(owned);
+    if (isArchive(path)) this.#clearSideFiles();
+    this.#descriptor = owned.adopt(openSync(path, "r+"), closeSync);
+    const needsWal = !isInWalMode(path);
+    const database = this.database = owned.adopt(new Database(path), (database) => database.close());
+    const isNew = database.all("SELECT 1 FROM sqlite_master").length === 0;
+    if (!isNew) database.checkFormat();
+    database.exec(SETTINGS);
+    if (needsWal) this.#enterWal();
+    database.exec(`BEGIN IMMEDIATE; ${isNew ? SCHEMA : ""} ${CREATE_MARK}; COMMIT`);
+    this.#checkpoint();
+    this.#owned = owned.move();
+  }
+
+  begin(): void {
+    this.#checkInPlace();
+    this.database.exec(`${nextMark(this.#writtenAt !== null)}; BEGIN IMMEDIATE`);
+  }
+
+  commit(): void {
+    this.#checkInPlace();
+    this.database.exec("COMMIT");
+    this.#checkpoint();
+  }
+
+  /** Rolls an unfinished transaction back. */
+  [Symbol.dispose](): void {
+    if (this.#owned.disposed) return;
+    using _owned = this.#owned;
+    ignoreErrors(() => this.database.exec("ROLLBACK"));
+    if (this.#isInPlace()) this.#leaveWal();
+    // The WAL has at most a mark, which closing would write into the file that has taken the archive's place.
+    else if (this.#writtenAt !== null) ignoreErrors(() => truncateSync(`${this.#file}-wal`));
+  }
+
+  /** SQLite locks only during a transaction, and on some systems a lock on its own file would block it. */
+  #lock(owned: DisposableStack): void {
+    const path = `${this.#file}.lock`;
+    const inode = () => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
+    closeSync(openSync(path, "a", 0o600));
+    const before = inode();
+    const lock = owned.adopt(serverPlatform.files.openSync(path, { write: true }), (lock) => lock.close());
+    // A follower that stops deletes the file, and a lock on a deleted file would keep nobody out.
+    if (!lock.tryLockSync(true) || inode() !== before) {
+      throw new ReportedError(`Another process is writing ${this.path}. Stop it first, or name another file.`);
+    }
+    owned.defer(() => void ignoreErrors(() => inode() === before && rmSync(path)));
+  }
+
+  /** Deletes the side files of a replaced archive, and those that another user's query has left. */
+  #clearSideFiles(): void {
+    const [wal, shm] = sideFilesOf(this.#file);
+    const state = walStateOf(this.#file);
+    if (state === "stale") {
+      for (const path of [wal, shm]) rmSync(path, { force: true });
+      this.warn(`deleted ${wal}, which was left from a file that ${this.path} has replaced`);
+    }
+    // Reading refuses a WAL that does not fit, and changes nothing.
+    if (state === "unmarked") readArchive(this.path, () => {});
+    if (state === "empty" && isProtected(wal)) rmSync(wal);
+    if (isProtected(wal)) throw new ConfigurationError(`${wal} has changes of the archive. Let this user write it.`);
+    if (!isProtected(shm)) return;
+    // A running query has its locks in that file. This mode excludes all queries, and does without the file.
+    let database: Database;
+    try {
+      database = new Database(this.path, { setUp: "PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version" });
+    } catch (error) {
+      throw new ArchiveInUse(this.path, error);
+    }
+    try {
+      rmSync(shm);
+    } finally {
+      database.close();
+    }
+  }
+
+  #enterWal(): void {
+    try {
+      this.#withoutWaiting(`${LEAVE_WAL}; PRAGMA journal_mode = WAL`);
+    } catch (error) {
+      // This throws too, unless only readers are in the way.
+      this.database.exec("BEGIN IMMEDIATE; ROLLBACK");
+      throw new ArchiveInUse(this.path, error);
+    }
+  }
+
+  #leaveWal(): void {
+    for (let attempt = 0; attempt < CLOSING_ATTEMPTS; attempt++) {
+      if (ignoreErrors(() => this.#checkpoint()) === null) break;
+      if (ignoreErrors(() => this.#withoutWaiting(LEAVE_WAL)) !== null) return;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, CLOSING_PAUSE_MS);
+    }
+    if (sizeOf(`${this.#file}-wal`) === 0) return;
+    this.warn(`warning: a query or a full disk keeps changes in ${this.#file}-wal, so copy that file with the archive`);
+  }
+
+  /** Empties the WAL unless a query needs it. The file is then whole by itself, and dropped data is in neither. */
+  #checkpoint(): void {
+    this.#writtenAt = null;
+    const { log, checkpointed } = this.database.get<{ log: number; checkpointed: number }>("PRAGMA wal_checkpoint")!;
+    if (log >= 0 && log === checkpointed) {
+      clearUnusedSpace(this.database, this.#file, this.#descriptor);
+      this.#withoutWaiting("PRAGMA wal_checkpoint(TRUNCATE)");
+    }
+    const { mtimeNs, mode, gid } = statSync(this.#file, { bigint: true });
+    if (sizeOf(`${this.#file}-wal`) === 0) this.#writtenAt = mtimeNs;
+    // Whoever may read the archive needs these too. SQLite copies only the mode, and only when it creates them.
+    for (const path of sideFilesOf(this.#file)) {
+      ignoreErrors(() => {
+        const side = statSync(path, { bigint: true });
+        if (side.gid !== gid) chownSync(path, Number(side.uid), Number(gid));
+        if (side.mode !== mode) chmodSync(path, Number(mode & 0o777n));
+      });
+    }
+  }
+
+  /** Waiting for a long query would hold up the follower, and could lock new queries out. */
+  #withoutWaiting(sql: string): void {
+    try {
+      this.database.exec(`PRAGMA busy_timeout = 0; ${sql}`);
+    } finally {
+      this.database.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
+    }
+  }
+
+  #isInPlace(): boolean {
+    const stats = ignoreErrors(() => statSync(this.path, { bigint: true }));
+    return stats?.ino === this.#inode && stats.mtimeNs === (this.#writtenAt ?? stats.mtimeNs);
+  }
+
+  /** SQLite would go on writing to a file that nobody can open, or write its cached pages into a copy. */
+  #checkInPlace(): void {
+    if (this.#isInPlace()) return;
+    throw new ReportedError(`${this.path} was moved, deleted or replaced. Stop this command before you do that.`);
+  }
+}
