@@ -1,5 +1,6 @@
 // Archives of real clusters. `deno task fault archive` adds kills, a gap and a migration.
 import { cpSync, rmSync } from "node:fs";
+import { DatabaseSync } from "node:sqlite";
 import { load } from "../../src/embed/run_node.ts";
 import { collection, collectionsOf, machine } from "../../src/machine/machine.ts";
 import { SPANS } from "../../src/backup/archive/points.ts";
@@ -174,6 +175,26 @@ systemTest("backup --follow refuses options that would lose data or have no effe
     assertStringIncludes(noted.join(), error);
     assertEquals(code, 2, line);
   }
+});
+
+longTest("a follower that starts during a query waits for it, and stores the writes of that time", async () => {
+  await using cluster = await start(undefined, undefined, 2);
+  const { servers, servers: { directory } } = cluster;
+  const path = `${directory}/archive.db`;
+  {
+    await using first = follow(await servers.client(), path);
+    await first.caughtUp();
+  }
+  const query = new DatabaseSync(path, { readOnly: true });
+  query.exec("BEGIN; SELECT * FROM _status");
+  const follower = new PaxosProcess(["backup", "--follow", path, "--config", `${directory}/paxos.json`], () => {});
+  await using _ = { [Symbol.asyncDispose]: async () => void await follower.kill() };
+  await follower.line(/still waiting: another program is reading/);
+  await cluster.client.kv.put("meanwhile", "1", { timeoutMs: HANG_MS });
+  query.close();
+  await follower.line(/continuing after/);
+  assertEquals(await follower.kill("SIGTERM"), 0);
+  await cluster.run(0, ["kv", "history", "meanwhile", "--from", path]);
 });
 
 longTest("on a full disk the follower exits with an error, and later continues without a gap", async () => {
