@@ -135,24 +135,27 @@ export class Database {
 
 /** Runs `read` on one snapshot of the archive, while its follower goes on. Throws a `ConfigurationError`. */
 export function readArchive<T>(path: string, read: (database: Database) => T): T {
+  let database: Database | null = null;
+  let directory: ReturnType<typeof temporaryDirectory> | undefined;
   try {
     const file = withAdvice(path, () => realpathSync(path));
     const wal = withAdvice(path, () => walStateOf(file));
-    const original = wal === "stale" ? null : openInPlace(path, file);
-    using directory = original ? null : withAdvice(path, () => temporaryDirectory("paxos-archive-"));
-    const database = original ?? openCopy(path, file, `${directory!.path}/archive.db`);
-    try {
-      database.exec("BEGIN");
-      database.checkFormat();
-      // An open file can still be read, and then does not outlive a process that is killed.
-      ignoreErrors(() => directory?.[Symbol.dispose]());
-      if (wal === "unmarked") checkWalFits(database, file);
-      return read(database);
-    } finally {
-      database.close();
+    if (wal !== "stale") database = openInPlace(path, file);
+    if (database === null) {
+      directory = withAdvice(path, () => temporaryDirectory("paxos-archive-"));
+      database = openCopy(path, file, `${directory.path}/archive.db`);
     }
+    database.exec("BEGIN");
+    database.checkFormat();
+    // Except on Windows, an open copy can be deleted. It then does not outlive a process that is killed.
+    ignoreErrors(() => directory?.[Symbol.dispose]());
+    if (wal === "unmarked") checkWalFits(database, file);
+    return read(database);
   } catch (error) {
     throw isDamage(error) ? new UnreadableArchive(path, reasonOf(error)) : error;
+  } finally {
+    database?.close();
+    directory?.[Symbol.dispose]();
   }
 }
 
