@@ -23,8 +23,8 @@ export function layoutOf(source: Pick<Items, "items">): string | undefined {
 }
 
 /**
- * Returns the items with this record, but without its builds. Nodes then treat their build as a new one, which runs no
- * calls while the items have misfits that the record does not count.
+ * Returns the items with this record, but without its builds. Nodes then treat their build as a new one, which runs
+ * no calls while the items have misfits that the record does not count.
  */
 export function withoutBuilds(source: Items, record: BuildRecord): Items {
   const stored = layoutOf(source);

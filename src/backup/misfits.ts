@@ -1,10 +1,9 @@
 // Finds the items of a backup that do not fit the state machine, before any is written. The command line does not have
 // the machine's code, so a node checks them page by page.
 import type { CallOptions, PaxosClient, StatusResult } from "../client/client.ts";
-import { answersOf, askNodes } from "../client/diagnosis/reports.ts";
 import { isFormer, isNewMisfit, isRecorded, withMisfits } from "../machine/deploys/build_record.ts";
 import { MARKER_PREFIX, parseLayout } from "../machine/deploys/layout.ts";
-import type { PageReport, PageRow } from "../machine/deploys/restore_check.ts";
+import type { PageReport, PageRow } from "../machine/indexes/page_check.ts";
 import { DUPLICATE, MAX_MISFITS, OTHER_KINDS } from "../machine/indexes/misfit_counts.ts";
 import type { Misfits } from "../machine/indexes/misfits.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../machine/machine_keys.ts";
@@ -12,7 +11,7 @@ import type { BuildRecord } from "../machine/program.ts";
 import { CHECK_QUERY } from "../protocol/requests.ts";
 import { counted } from "../system/platform/counted.ts";
 import type { Items, OnProgress } from "./item.ts";
-import { layoutOf, withoutBuilds } from "./machine_header.ts";
+import { firstMachineItem, layoutOf, withoutBuilds } from "./machine_header.ts";
 import { Spool } from "./spool.ts";
 import { refuseUnlessForced } from "./store_contents.ts";
 
@@ -41,8 +40,11 @@ type Finding = Pick<Misfits, "check" | "kind" | "count" | "isUnknownField" | "is
 
 /** Returns a node with the build that most nodes have. During a deploy, that one takes over the restored items. */
 export async function decidingNode(client: PaxosClient, known: MachineNode): Promise<MachineNode> {
-  const nodes = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }))
-    .flatMap(({ name, machine }) => machine ? [{ name, machine }] : []);
+  const names = [...client.nodes];
+  const statuses = await Promise.all(names.map((name) => client.status(name, { timeoutMs: STATUS_MS })));
+  const nodes = statuses.flatMap((status, at) =>
+    status?.machine ? [{ name: names[at]!, machine: status.machine }] : []
+  );
   // Bundles of one source have different IDs, but the same outline.
   const votes = ({ machine }: MachineNode, part: "outline" | "id"): number =>
     nodes.filter((other) => other.machine.build?.[part] === machine.build?.[part]).length;
@@ -112,9 +114,9 @@ async function findMisfits(
     const known = findings.get(id);
     findings.set(id, known ? { ...known, count: known.count + found.count } : found);
   };
-  const context: PageRow[] = Iterator.from(source.items())
-    .filter(({ key }) => key === MACHINE_PREFIX || key === LAYOUT_KEY).map(({ key, value }) => [key, value] as const)
-    .take(2).toArray();
+  const layout = layoutOf(source);
+  const context: PageRow[] = [[MACHINE_PREFIX, firstMachineItem(source)!.value]];
+  if (layout !== undefined) context.push([LAYOUT_KEY, layout]);
   const { prefixes, collections } = await ask(context);
   const lost = record.collections.filter((name) => !collections.includes(name));
   using entries = new Spool<readonly [indexAndKey: string, index: string, key: string]>();

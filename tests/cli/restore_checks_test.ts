@@ -3,7 +3,10 @@ import { collection, each, machine, withSchema } from "@paxos/paxos/machine";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { number, object, optional, text } from "../machine/schemas.ts";
 import { systemTest } from "../permissions.ts";
+import { TestTokens } from "../server/http/access.ts";
+import { HttpCluster } from "../server/http/service.ts";
 import { fileOf, start } from "./backup_cluster.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 type Account = { email: string; tax?: number | undefined };
 type Cluster = Awaited<ReturnType<typeof start>>;
@@ -172,6 +175,23 @@ systemTest("restore checks the items while an interrupted restore has closed the
   await restorer.close();
   await assertRefused(cluster, backupOf({ a: { email: "a@x" } }), "1 item in accounts");
   await cluster.restore(0, backupOf({ a: { email: "a@x", tax: 1 } }), ...REPLACE);
+});
+
+systemTest("over HTTP, the check of items needs a right to all of the machine's keys", async () => {
+  const tokens = new TestTokens({ admin: { write: ["_machine/"] }, app: { read: ["_machine/queries/"] } });
+  await using http = await HttpCluster.start({ tokens, createMachine: () => new Strict() });
+  const runAs = (token: string, args: string[], input = "") => {
+    const file = `${http.servers.directory}/${token}`;
+    Deno.writeTextFileSync(file, token);
+    const terminal = new FakeTerminal(new TextEncoder().encode(input));
+    return paxos([...args, "--url", http.urls.join(), "--token-file", file], terminal);
+  };
+  const { code, noted } = await runAs("admin", ["restore", "-"], backupOf(many((id) => ({ email: `${id}@x` }))));
+  assertEquals(code, 1);
+  assertStringIncludes(noted.join(), "600 items in accounts");
+  for (const [token, code] of [["admin", 0], ["app", 1]] as const) {
+    assertEquals((await runAs(token, ["get", "--key", '[".check",[]]'])).code, code);
+  }
 });
 
 systemTest("restore refuses data without room before it closes the machine", async (t) => {

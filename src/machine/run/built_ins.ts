@@ -20,7 +20,7 @@ import type { CommandPlace } from "../../store/state_machine.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
 import { backlogsOf } from "../timers/backlogs.ts";
 import { listCollections, rightToCollection } from "./key_counts.ts";
-import { checkPage } from "../deploys/restore_check.ts";
+import { checkPage } from "../indexes/page_check.ts";
 import { CHECK_QUERY } from "../../protocol/requests.ts";
 import { REPAIR, repair } from "./repair.ts";
 import { REVERT, revert } from "./revert.ts";

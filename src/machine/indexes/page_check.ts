@@ -5,11 +5,11 @@ import { invalidArgument } from "../../store/refusals.ts";
 import { createRow } from "../../store/rows/row.ts";
 import { revisionAt } from "../../store/steps.ts";
 import { Store } from "../../store/store.ts";
-import { DerivedIndexes } from "../indexes/derived_indexes.ts";
-import { DUPLICATE } from "../indexes/misfit_counts.ts";
-import { failuresOf, type Misfits, misfitsIn } from "../indexes/misfits.ts";
+import { DerivedIndexes } from "./derived_indexes.ts";
+import { DUPLICATE } from "./misfit_counts.ts";
+import { failuresOf, type Misfits, misfitsIn } from "./misfits.ts";
 import type { Keys, Program } from "../program.ts";
-import { dataVersionReader } from "./data_version.ts";
+import { dataVersionReader } from "../deploys/data_version.ts";
 
 export type PageRow = readonly [key: string, value: string];
 
