@@ -48,6 +48,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "queue": ["tests/torture/queue/run.ts", "A million jobs in the example queue, through kills and an upgrade"],
     "actions": ["tests/torture/actions/run.ts", "10,000 actions against a failing service, with kills and a deploy"],
     "archive": ["tests/torture/archive/run.ts", "Backups against an archive, through kills, a restore and a recovery"],
+    "restore": ["tests/torture/restore.ts", "A restore of 100 MB, killed at ten points, beside readers on all nodes"],
     "points": ["tests/torture/archive/points.ts", "Restores to 50 times, against the clients' record of their writes"],
     "deploys": ["tests/torture/deploys/run.ts", "A fix, a rollback, a conversion and a new index, with kills"],
     "releases": [

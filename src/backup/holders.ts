@@ -2,13 +2,11 @@
 // one start.
 import type { CallOptions, PaxosClient } from "../client/client.ts";
 import { parseRecord } from "../client/jobs/record.ts";
-import { ELECTION_FLAGS, isElectionFlags } from "../store/rows/row.ts";
+import { ELECTION_FLAGS, isElectionFlags, SEMAPHORE_FLAGS } from "../store/rows/row.ts";
 import type { KeyValue } from "../store/steps.ts";
 import type { Item } from "./item.ts";
 import { orThrow, type StoredItem } from "./store_contents.ts";
-
-/** Consul's clients set these on the key that lists a semaphore's holders, which has no session itself. */
-const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
+import { EVEN_IF_CLOSED } from "../protocol/requests.ts";
 
 /**
  * Whether the key belongs to an election, a semaphore, a lock that is held, or a job's run. A job's record
@@ -47,7 +45,7 @@ export async function hasOutlivedLease(
   createRevision: number | undefined,
   options: CallOptions,
 ): Promise<boolean> {
-  const { entry } = orThrow(await kv.get(key, { ...options, keysOnly: true }));
+  const { entry } = orThrow(await kv.get(key, { ...options, ...EVEN_IF_CLOSED, keysOnly: true }));
   if (entry === null || entry.createRevision !== createRevision) return false;
   const holder = entry.lease === undefined ? null : orThrow(await kv.leases({ ...options, lease: entry.lease }));
   return holder === null || holder.leases[0]?.behavior === "release";

@@ -4,6 +4,7 @@ import { MAX_UPDATE_BYTES } from "../store/limits.ts";
 import { stepBytes } from "./item.ts";
 import type { MachineRestore } from "./machine_restore.ts";
 import { type Change, type Plan, type PlanOptions, replanChanges, WRITES } from "./plan.ts";
+import type { RestoreRange } from "./closed_range.ts";
 
 export type LoadFailure = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
 
@@ -39,6 +40,7 @@ export class Loader {
     { overwrite, deletePrefix: _, ...call }: PlanOptions,
     private readonly listener: LoadListener,
     private readonly machine?: MachineRestore,
+    private readonly range?: RestoreRange,
   ) {
     [this.#overwrite, this.#call] = [overwrite, call];
   }
@@ -53,8 +55,12 @@ export class Loader {
         return { outcome: "unknown", reason: "the cluster was recovered or re-created meanwhile" };
       }
     }
-    const opened = await this.machine?.open();
-    return opened === undefined || opened.outcome === "chosen" ? null : opened;
+    // The machine opens last, because a repeat could not tell what its commands have changed from a conflict.
+    for (const closed of [this.range, this.machine]) {
+      const opened = await closed?.open();
+      if (opened !== undefined && opened.outcome !== "chosen") return opened;
+    }
+    return null;
   }
 
   async #writeTogether(changes: readonly Change[]): Promise<LoadFailure | null> {
@@ -62,7 +68,8 @@ export class Loader {
     for (let attempt = 1; changes.length > 0; attempt++) {
       const isGuarded = attempt <= GUARDED_ATTEMPTS;
       const steps = changes.map((change) => stepOf(change, isGuarded || (change[0] === "create" && !this.#overwrite)));
-      const outcome = await (this.machine ?? client.kv).txn(steps, this.#call);
+      const writer = this.machine ?? client.kv;
+      const outcome = await (this.range?.write(writer, steps) ?? writer.txn(steps, this.#call));
       if (outcome.outcome === "chosen") break;
       if (outcome.outcome === "unknown" || attempt === MAX_ATTEMPTS) return outcome;
       if (!isGuarded && outcome.cause !== "condition") return outcome;

@@ -127,8 +127,8 @@ export class MachineRestore implements AsyncDisposable {
     }
   }
 
-  async txn(steps: readonly KvStep[]): Promise<KvWriteOutcome> {
-    const sent = await this.#send(steps, this.#closedHeader("restoring"));
+  async txn(steps: readonly KvStep[], call: CallOptions = this.call): Promise<KvWriteOutcome> {
+    const sent = await this.#send(steps, this.#closedHeader("restoring"), call);
     this.isPartial ||= sent.outcome !== "not_chosen";
     return sent;
   }
@@ -191,9 +191,9 @@ export class MachineRestore implements AsyncDisposable {
     return `${phase} ${this.#id} ${this.#formerVersion}`.padEnd(valueBytes(this.#formerHeader) - valueBytes(""));
   }
 
-  async #send(steps: readonly KvStep[], value: string | null): Promise<KvWriteOutcome> {
+  async #send(steps: readonly KvStep[], value: string | null, call: CallOptions = this.call): Promise<KvWriteOutcome> {
     const condition = this.#stored === null ? { ifExists: false } : { ifValue: this.#stored };
-    const options = { ...this.call, [RESTORES]: true };
+    const options = { ...call, [RESTORES]: true };
     const step = value === null ? { op: "delete", key } as const : { op: "set", key, value } as const;
     const sent = await this.client.kv.txn([{ ...step, ...condition }, ...steps], options);
     if (sent.outcome === "chosen") this.#stored = value;

@@ -2,7 +2,7 @@
 import { crc32 } from "node:zlib";
 import type { CallOptions, PaxosClient } from "../client/client.ts";
 import { compareKeys } from "../common/key_order.ts";
-import { itemTooLarge, keyError } from "../store/limits.ts";
+import { itemTooLarge, keyError, RESTORES_KEY } from "../store/limits.ts";
 import { MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import { isSameContent, pickAttributes, storedBytes } from "../store/rows/row.ts";
 import { isHeld, namesHolder } from "./holders.ts";
@@ -51,7 +51,8 @@ export class Plan implements Disposable {
   readonly #revisions: number[] = [];
   readonly #others = new Spool<readonly [key: string, action: Action, revision: number, fingerprint: number]>();
 
-  constructor(private readonly source: Items) {}
+  /** No key was read before `instance` began. */
+  constructor(readonly source: Items, readonly instance: number) {}
 
   /** The number of the source's items that the cluster needs. */
   get items(): number {
@@ -109,7 +110,7 @@ export async function planWrites(
   let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix);
   let { usage, machine } = await describeStore(client, first, options);
   const header = machine && firstMachineItem(source);
-  if (machine && header && restore) {
+  if (machine && header && restore && !restore.isClosed) {
     const node = await decidingNode(client, { name: first.node, machine });
     restore.check(node.machine, header, layoutOf(source));
     source = await checkItems(client, source, node, { ...options, isIntact, onForced }, onProgress);
@@ -124,10 +125,11 @@ export async function planWrites(
     ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
     ({ usage } = await describeStore(client, first, options));
   }
-  let bytes = 0;
+  // The row of an unfinished restore goes when that ends.
+  let bytes = first.closed.length > 0 ? -sizeOf({ key: RESTORES_KEY, value: JSON.stringify(first.closed) }) : 0;
   let done = 0;
   using owned = new DisposableStack();
-  const plan = owned.use(new Plan(source));
+  const plan = owned.use(new Plan(source, first.instance));
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);

@@ -7,6 +7,7 @@ import { compareKeys } from "../common/key_order.ts";
 import type { Item, Items, OnProgress } from "./item.ts";
 import { pickAttributes } from "../store/rows/row.ts";
 import type { KeyAttributes } from "../store/steps.ts";
+import type { ClosedRange } from "../store/operations.ts";
 
 export type StoredItem = Item & KeyAttributes & Pick<Partial<KvEntry>, "createRevision" | "revision">;
 export type Failure = Exclude<GetOutcome, { outcome: "value" }>;
@@ -19,6 +20,8 @@ export interface StorePage {
   /** The node's instance number when the values were read. */
   readonly instance: number;
   readonly node: string;
+  /** The closed ranges that the read has ignored. */
+  readonly closed: readonly ClosedRange[];
 }
 
 /** Ends a task of many requests at the first one that fails. */
@@ -61,8 +64,8 @@ export async function readPage(
   const pages = client.kv.pages(prefix, { ...options, ...(after !== undefined && { after }) });
   const found = (await pages.next()).value!;
   await pages.return();
-  const { entries, more, nodeInstanceNumber: instance, node } = orThrow(found);
-  return { items: entries.map(itemOf), more, instance, node };
+  const { entries, more, nodeInstanceNumber: instance, node, closed = [] } = orThrow(found);
+  return { items: entries.map(itemOf), more, instance, node, closed };
 }
 
 /** Returns the size and limits of the store from which a page came, and its state machine. */

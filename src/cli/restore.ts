@@ -24,7 +24,7 @@ export const restore: Command = command({
   },
   help: [
     "Sets the values in FILE (`-` for standard input): a backup, an archive, an export of paxos, Consul or etcd, or a flat JSON object. " +
-    "It checks them all first. It writes up to 2 MB in one transaction, and larger inputs in batches. It does not " +
+    "It checks them all first. It writes up to 2 MB in one transaction, and larger inputs in batches, during which the nodes refuse their keys. It does not " +
     "touch keys that already have the right value, or the keys of elections and locks. You can repeat it after an " +
     "interruption.",
     "A state machine's keys, under _machine/, are restored as a whole, and the machine refuses commands until that is finished. " +

@@ -105,7 +105,10 @@ export const status: Command = command({
 /** A status report lacks the instance that chose the value, so this also does a local read on each node. */
 async function toJson(reports: readonly NodeReport[], client: PaxosClient, timeoutMs: number): Promise<string> {
   const nodes = await Promise.all(reports.map(async ({ name, status }) => {
-    const read = status === null || client.isScoped ? null : await client.get({ node: name, local: true, timeoutMs });
+    const mayBeClosed = status?.value === null && status.troubles.some(({ code }) => code === "restoring");
+    const read = status === null || client.isScoped || mayBeClosed
+      ? null
+      : await client.get({ node: name, local: true, timeoutMs });
     const json = statusToJson(name, status, read?.outcome === "value" ? read : null);
     return { ...json, program_version: programOf(name, reports) };
   }));

@@ -1,5 +1,5 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
-import type { BatchCommand, EarlierUpdate, SessionTag } from "../store/operations.ts";
+import type { BatchCommand, EarlierUpdate, RangeChange, SessionTag } from "../store/operations.ts";
 import type { Command } from "../store/state_machine.ts";
 import type { Step } from "../store/steps.ts";
 import type { QueryPosition, StatusResult } from "./responses.ts";
@@ -27,6 +27,30 @@ export const BRIEF_STATUS = { operation: "status", reach: false, [BRIEF]: true }
 
 /** The built-in query that checks the items of a backup. They are its argument, so it may exceed `MAX_QUERY_UNITS`. */
 export const CHECK_QUERY = ".check";
+
+/**
+ * A read whose ID begins like this is answered although a restore has closed its keys. It is no field, because nodes
+ * refuse fields that they do not know, and elections must go on during an upgrade.
+ */
+const UNCHECKED_ID = `${OPEN_ID}unchecked:`;
+
+/** Marks a client's question for `UNCHECKED_ID`. It is registered, because the npm package has two bundles. */
+export const UNCHECKED: unique symbol = Symbol.for("paxos.unchecked");
+
+/** The options of a read by a restore, an archive's follower or an election, or of one that only probes a node. */
+export const EVEN_IF_CLOSED: object = { [UNCHECKED]: true };
+
+/** A question that the HTTP service relays has the ID of its client's request. */
+export function idPrefixOf(question: object): string {
+  if (UNCHECKED in question || ("requestId" in question && isUnchecked(question as Request<string>))) {
+    return UNCHECKED_ID;
+  }
+  return BRIEF in question ? BRIEF_ID : OPEN_ID;
+}
+
+export function isUnchecked({ requestId }: { readonly requestId: string }): boolean {
+  return requestId.startsWith(UNCHECKED_ID);
+}
 
 /**
  * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
@@ -89,6 +113,12 @@ export interface ClientUpdate extends Command {
    * @internal
    */
   readonly restores?: boolean;
+  /**
+   * Closes, keeps or opens the range of a restore in batches.
+   *
+   * @internal
+   */
+  readonly range?: RangeChange;
   /**
    * A later command with the same key and HTTP token gets this one's answer.
    *

@@ -13,6 +13,7 @@ import type { Predecessor } from "./heartbeat.ts";
 import type { Member } from "../store/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
 import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../store/steps.ts";
+import type { ClosedRange } from "../store/operations.ts";
 
 /**
  * The `code` of a response, which tells apart refusals with the same `cause`.
@@ -136,6 +137,12 @@ export interface ListedResult extends Result<"listed"> {
   readonly rows: readonly Row[];
   /** Whether keys remain after this page. */
   readonly more?: boolean;
+  /**
+   * The closed ranges that have a key in common with the prefix, if the request has ignored any.
+   *
+   * @internal
+   */
+  readonly closed?: readonly ClosedRange[];
   /**
    * A positive number that grows whenever the answer changes, also by a deletion. It is the revision of a single key
    * that exists. Otherwise, deletions of many other keys can raise it too.

@@ -9,6 +9,7 @@ import { changeBytes, jsonBytesOf, OVERHEAD_BYTES } from "./rows/changes.ts";
 import { attributesOf } from "./rows/row.ts";
 import type { Provisional, Store } from "./store.ts";
 import { runSteps, writeKey } from "./transactions.ts";
+import { changeRange, refusalOfOperation } from "./closed_ranges.ts";
 
 /** Undoing more keys than this counts towards a full instance. */
 const FREE_ROLLBACK_KEYS = 16;
@@ -25,9 +26,12 @@ export type Effect = Readonly<{ outcome: Outcome & { kind: "applied" | "refused"
 /** Applies an operation under this revision, as a whole or not at all. */
 export function applyOperation(store: Store, operation: Operation, revision: number, quota: number): Effect {
   const { rows, leases } = store.contents;
+  const range = operation.kind === "transaction" ? operation.range : undefined;
+  // This precedes the measurement, so that a full store can be closed.
+  const obstacle = (range && changeRange(store, range, revision)) ?? refusalOfOperation(store, operation);
   const before = { rowBytes: rows.bytes, leaseBytes: leases.bytes, keys: rows.size };
   const policy = ("policy" in operation && operation.policy) || NO_EXCEPTIONS;
-  let refusal = change(store, operation, revision, policy);
+  let refusal = obstacle ?? change(store, operation, revision, policy);
   if (refusal === null) {
     if (leases.size > 0) store.endEmptyLeases();
     const provisional = store.provisional();

@@ -211,6 +211,9 @@ export const RESULT_MARK = "=";
 /** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */
 export const ALL_VALUES = "*";
 
+/** The key of the row that lists the ranges of unfinished restores. No client can write it, and reads leave it out. */
+export const RESTORES_KEY: string = ALL_VALUES;
+
 /** Explains why no value can be stored under this key; `null` if one can. */
 export function keyError(key: string): string | null {
   if (key === ALL_VALUES) return 'the key "*" is reserved for reading all values: use another one';

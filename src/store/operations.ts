@@ -46,6 +46,26 @@ export interface Put {
   readonly policy?: Policy;
 }
 
+/**
+ * The keys with a prefix, which an unfinished restore has closed, and the ID of that restore.
+ *
+ * @internal
+ */
+export type ClosedRange = readonly [prefix: string, id: string];
+
+/**
+ * Replaces the closed ranges within a prefix. It fails if any other range has a key in common with the prefix.
+ *
+ * @internal
+ */
+export interface RangeChange {
+  readonly prefix: string;
+  /** The IDs of the ranges that it replaces. All must exist. */
+  readonly from: readonly string[];
+  /** The ID under which the prefix is closed afterwards. Without it, the prefix is open. */
+  readonly to?: string;
+}
+
 /** Runs steps on keys and leases, which take effect together or not at all. */
 export interface Transaction {
   /** The kind of operation. */
@@ -58,6 +78,12 @@ export interface Transaction {
   readonly steps: readonly Step[];
   /** Whether it restores a backup, and so may write the keys that are otherwise reserved for commits. */
   readonly restores?: boolean;
+  /**
+   * Set if it belongs to a restore in batches. Its steps may write the range that it leaves closed.
+   *
+   * @internal
+   */
+  readonly range?: RangeChange;
   /** Exceptions from the store's rules. */
   readonly policy?: Policy;
 }

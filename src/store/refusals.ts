@@ -22,7 +22,7 @@ const CODES = {
   too_large: ["too_large", "bug"],
   sessions_full: ["busy", "unavailable"],
   results_full: ["busy", "unavailable"],
-  /** The call awaits a deploy, a migration or an index. */
+  /** The request awaits a deploy, a migration, an index or the end of a restore. */
   unavailable: ["busy", "unavailable"],
   /** The update would overtake an earlier one of its client, which sends it again. */
   out_of_order: ["busy", "unavailable"],
@@ -49,6 +49,7 @@ const CODES = {
   outdated_call: ["refused", "unavailable"],
 } as const;
 
+export const CLOSED_RANGE_ADVICE = "wait for it, or repeat it. If its file is lost, see paxos help kv reopen";
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
 
 /**
@@ -241,6 +242,19 @@ export const REFUSALS = {
   restoring: () => ({
     code: "restoring",
     text: "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
+  }),
+  closedRange: (prefix: string) => ({
+    code: "unavailable",
+    text: `a restore or import of the keys that begin with ${JSON.stringify(prefix)} is running or was interrupted: ` +
+      CLOSED_RANGE_ADVICE,
+  }),
+  restoreReplaced: () => ({
+    code: "invalid",
+    text: "another restore or paxos kv reopen has taken over its keys meanwhile",
+  }),
+  tooManyRestores: (limit: number) => ({
+    code: "unavailable",
+    text: `${limit} restores or imports are unfinished, which is the limit: wait for them, or repeat them`,
   }),
   outdatedRestore: () => ({
     code: "machine",

@@ -14,6 +14,7 @@ import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from 
 import type { Table } from "./rows/table.ts";
 import { attributesOf, createRevisionOf, createRow, hasAttributes, jsonBytesOfRow, withValue } from "./rows/row.ts";
 import { invariant } from "../paxos/chain/invariant.ts";
+import { RESTORES_KEY } from "./limits.ts";
 
 export type { StoredLease };
 
@@ -138,7 +139,7 @@ export class Store {
    */
   list(selection: Selection, maxBytes: number): Listing {
     const { key, prefix } = selection;
-    const row = prefix ? undefined : this.rows.get(key);
+    const row = prefix || key === RESTORES_KEY ? undefined : this.rows.get(key);
     // Most reads ask for one key, which needs none of the generators.
     if (row !== undefined && selection.after === undefined) {
       const found = selection.keysOnly ? withValue(row, "") : row;

@@ -1,7 +1,7 @@
 // Runs the steps of a transaction. Their changes are provisional.
 import type { Draft } from "../common/draft.ts";
 import { lockFailure, unmetCondition } from "./conditions.ts";
-import { ALL_VALUES, MAX_CHANGE_BYTES } from "./limits.ts";
+import { ALL_VALUES, MAX_CHANGE_BYTES, RESTORES_KEY } from "./limits.ts";
 import type { Policy } from "./operations.ts";
 import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "./refusals.ts";
 import { attributesOf, isElectionFlags, isUnchanged, pickContent } from "./rows/row.ts";
@@ -72,7 +72,7 @@ function deletePrefix({ store, revision }: Scope, prefix: string): Refusal | nul
   const keys: string[] = [];
   let bytes = 0;
   for (const [key] of store.rows.withPrefix(prefix)) {
-    keys.push(key);
+    if (key !== RESTORES_KEY) keys.push(key);
     if ((bytes += key.length + TOMBSTONE_BYTES) <= MAX_CHANGE_BYTES) continue;
     store.wastedWeight += bytes;
     return TOO_MANY_CHANGES;

@@ -49,6 +49,7 @@ export const COVERED: Readonly<Record<string, Covered>> = {
   },
   "kv history": { by: ["[Keys](../guides/keys.md#undo-a-mistake)"], paragraphs: ["`paxos kv get"] },
   "kv rollback": { paragraphs: ["It refuses"], sentences: ["Exit codes are"] },
+  "kv reopen": { by: ["[Closed keys](backups.md#closed-keys)"], paragraphs: ["Use it only"] },
   "lease": { by: ["[Leases](../guides/keys.md#leases)"], paragraphs: ["When a lease ends"] },
   "lease list": { sentences: ["Each line has", "A long list"] },
   "machine": { paragraphs: ["Exit codes"] },

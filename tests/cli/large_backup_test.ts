@@ -91,7 +91,7 @@ longTest("a large restore is checked first, and finishes when it is repeated aft
   await Promise.all(["B", "C"].map((name) => servers.stop(name)));
   const { code, noted, printed } = await interrupted;
   assertMatch(printed.at(-1)!, /^wrote \d+ keys/);
-  assertMatch(`${code} ${noted}`, /^3 300 values .* in batches.*only partly restored: .*repeat this command/);
+  assertMatch(`${code} ${noted}`, /^3 writing 300 keys in batches.*only partly restored: .*repeat this command/);
   await Promise.all(["B", "C"].map((name) => servers.start(name)));
   await succeed(servers, "restore - --timeout 20", values);
   const { quota, values: restored } = await backupOf(servers);

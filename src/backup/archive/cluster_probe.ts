@@ -1,6 +1,6 @@
 // Tells a follower what the changes do not: the time, how far the cluster has got, and its settings.
 import type { PaxosClient } from "../../client/client.ts";
-import { BRIEF_STATUS } from "../../protocol/requests.ts";
+import { BRIEF_STATUS, EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 import type { RunningMachine } from "../../store/snapshot.ts";
 import { revisionAt } from "../../store/steps.ts";
 import { orThrow, statusOrThrow } from "../store_contents.ts";
@@ -29,7 +29,9 @@ export class ClusterProbe {
   async ask(): Promise<ClusterPosition> {
     const { client } = this;
     const beganMs = performance.now();
-    const { node, nodeInstanceNumber } = orThrow(await client.kv.get(client.probeKey, { keysOnly: true }));
+    const { node, nodeInstanceNumber } = orThrow(
+      await client.kv.get(client.probeKey, { ...EVEN_IF_CLOSED, keysOnly: true }),
+    );
     const askedMs = performance.now();
     const { clockMs, usage, machine } = await statusOrThrow(client, node, BRIEF_STATUS);
     this.#offsetMs = clockMs! - askedMs;

@@ -17,6 +17,8 @@ import type { Version } from "./format.ts";
 import { describePoint, endOf } from "./points.ts";
 import { retentionAt } from "./pruning.ts";
 import type { ArchiveWriter, Stamp } from "./writer.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
+import { RESTORES_KEY } from "../../store/limits.ts";
 
 /** The minimum time between two commits, and so between two points. */
 const COMMIT_MS = 500;
@@ -150,8 +152,8 @@ export class Follower {
   /** A cluster whose disks are replaced with old copies keeps its ID, and may soon use the same revisions again. */
   async #lacksLastChange(): Promise<boolean> {
     const { key, revision, item } = this.archive.lastChange() ?? {};
-    if (key === undefined || this.#interruption === "replaced") return false;
-    const found = await this.client.changes({ key, prefix: false, after: revision! - 1 });
+    if (key === undefined || key === RESTORES_KEY || this.#interruption === "replaced") return false;
+    const found = await this.client.changes({ ...EVEN_IF_CLOSED, key, prefix: false, after: revision! - 1 });
     if (found.outcome !== "value" || found.through < revision!) return false;
     const change = found.changes.findLast((change) => revisionOf(change) === revision);
     return change === undefined || (!!item && change[1] !== null && change[1] !== item.value);
@@ -205,10 +207,12 @@ export class Follower {
   async #receive(cursor: ChangeCursor, waitMs: number): Promise<boolean> {
     if (this.#interruption !== null || this.#waitingBytes >= WAITING_BYTES) return false;
     const { position } = cursor;
-    let found = await cursor.next({ signal: waitMs > 0 ? this.options.finish : this.options.signal }, waitMs);
+    const signal = waitMs > 0 ? this.options.finish : this.options.signal;
+    // The archive gets the batches of a restore with their marks, so that no point among them is chosen.
+    let found = await cursor.next({ ...EVEN_IF_CLOSED, signal }, waitMs);
     // A node that is cut off answers that nothing has changed.
     if (found.kind === "changes" && cursor.position === position && this.#isBehind(cursor)) {
-      found = await cursor.next({ node: this.#goal!.node });
+      found = await cursor.next({ ...EVEN_IF_CLOSED, node: this.#goal!.node });
       if (cursor.position === position) this.#goal = null;
     }
     if (found.kind === "refused") throw new ReadError({ outcome: "refused", cause: "refused", reason: found.reason });

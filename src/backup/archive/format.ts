@@ -9,6 +9,7 @@ import { decodeKey } from "../../machine/define/key_encoding.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { createRow, pickContent, rowHash } from "../../store/rows/row.ts";
 import type { Item } from "../item.ts";
+import { RESTORES_KEY } from "../../store/limits.ts";
 
 export const FORMAT = 1;
 /** The letters "Paxs". */
@@ -89,13 +90,13 @@ export const SCHEMA = `
 
   CREATE VIEW _versions AS
     SELECT collection, key, value, revision, ${utc("time")} AS time, position, store_key, is_binary, flags
-    FROM _names n JOIN _log ON name = n.id;
+    FROM _names n JOIN _log ON name = n.id WHERE store_key != '${RESTORES_KEY}';
   CREATE VIEW _items AS
     SELECT collection, key, kept.value, kept.revision, ${utc("kept.time")} AS time,
       CASE WHEN last.value IS NULL THEN ${utc("last.time")} END AS deleted_at, store_key, kept.is_binary, kept.flags
     FROM _names n
     CROSS JOIN _log kept ON kept.position = ${latest("AND hash IS NOT NULL")}
-    CROSS JOIN _log last ON last.position = ${latest()};
+    CROSS JOIN _log last ON last.position = ${latest()} WHERE store_key != '${RESTORES_KEY}';
   CREATE VIEW _status AS
     SELECT last_revision AS revision, ${utc("complete_at")} AS time,
       round(abs((julianday('now') - 2440587.5) * 86400 - complete_at / 1000.0), 1) AS age_seconds

@@ -5,6 +5,7 @@ import { ConfigurationError } from "../../system/platform/errors.ts";
 import type { Database } from "./database.ts";
 import { FIND_NAME, nameOf, type Period, type Point } from "./format.ts";
 import { formatTime, parseTime } from "./times.ts";
+import { RESTORES_KEY } from "../../store/limits.ts";
 
 /** An archive that is complete up to this long ago counts as following live. */
 const LIVE_MS = 6000;
@@ -31,6 +32,8 @@ export interface PeriodSpan extends Period {
   readonly first: Point;
   readonly last: Point;
 }
+
+type Mark = Pick<Point, "position" | "revision"> & { readonly value: string | null };
 
 /** Returns the periods that still have points, oldest first. */
 function periodsOf(database: Database): PeriodSpan[] {
@@ -74,25 +77,32 @@ export class PointFinder {
     return this.#beforeRestore(point);
   }
 
-  /** A machine's items are a mixture of two states while a restore has closed it, so this goes back before that. */
-  #beforeRestore(point: Point): Point {
-    const { database } = this;
-    const header = database.get<{ id: number }>(FIND_NAME, ...nameOf(MACHINE_PREFIX));
-    let closedAt: { position: number; revision: number } | undefined;
-    const sql = "SELECT position, revision, value FROM _log WHERE name = ? AND position <= ? ORDER BY position DESC";
-    type Row = { position: number; revision: number; value: string };
-    for (const row of header ? database.iterate<Row>(sql, header.id, point.position) : []) {
-      if (parseClosedHeader(row.value) === null) break;
-      closedAt = row;
-    }
+  /** The keys are a mixture of two states while a restore has closed them, so this goes back before that. */
+  #beforeRestore(point: Point, isFirst = true): Point {
+    const closedAt = this.#closedSince(point, MACHINE_PREFIX, (value) => parseClosedHeader(value) !== null) ??
+      this.#closedSince(point, RESTORES_KEY, (value) => value !== null);
     if (closedAt === undefined) return point;
-    this.warn(`warning: a restore was under way at ${describePoint(point)}, so the point before it is used`);
+    if (isFirst) {
+      this.warn(`warning: a restore was under way at ${describePoint(point)}, so the point before it is used`);
+    }
     const before = this.#lastWhere("position < ? AND id < ?", closedAt.position, point.id + 1);
     const clusterOf = ({ period }: Point) => this.periods.find(({ id }) => id === period)!.cluster_id;
     if (before === undefined || clusterOf(before) !== clusterOf(point)) {
       this.#refuse("has no point of that cluster from before that restore. Name another point with --at");
     }
-    return this.#extended(before, "revision", closedAt.revision - 1);
+    return this.#beforeRestore(this.#extended(before, "revision", closedAt.revision - 1), false);
+  }
+
+  /** Returns the version of a key since which it has been closed, if it is closed at the point. */
+  #closedSince({ position }: Point, key: string, isClosed: (value: string | null) => boolean): Mark | undefined {
+    const name = this.database.get<{ id: number }>(FIND_NAME, ...nameOf(key));
+    const sql = "SELECT position, revision, value FROM _log WHERE name = ? AND position <= ? ORDER BY position DESC";
+    let closedAt: Mark | undefined;
+    for (const row of name ? this.database.iterate<Mark>(sql, name.id, position) : []) {
+      if (!isClosed(row.value)) break;
+      closedAt = row;
+    }
+    return closedAt;
   }
 
   #latest(nowMs: number): Point {

@@ -2,7 +2,7 @@
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../backup/load.ts";
 import { MachineRestore } from "../../backup/machine_restore.ts";
-import { planWrites, WRITES } from "../../backup/plan.ts";
+import { type Plan, planWrites, WRITES } from "../../backup/plan.ts";
 import { ReadError } from "../../backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { type Answer, answersOf, askNodes } from "../../client/diagnosis/reports.ts";
@@ -19,6 +19,8 @@ import type { Terminal } from "../shared/terminal.ts";
 import { type Deletion, type DeletionOptions, warnOfReplacedLists } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
 import { TaskProgress } from "../shared/progress.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
+import { RestoreRange } from "../../backup/closed_range.ts";
 
 export const LOAD_OPTIONS = {
   force: "go on despite doubtful deletions, items that do not fit the state machine, or nodes that seem too small",
@@ -68,7 +70,8 @@ export class LoadCommand implements ReadOptions, Disposable {
   /** Compares, writes and reports. Returns the exit code. */
   async run({ source, origin, isIntact, success, deletion, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun, "hold-actions": holdActions } } = this;
-    const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
+    const call = { timeoutMs: this.#timeoutMs, ...EVEN_IF_CLOSED };
+    const options = { ...call, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = this.report(wording);
     const code = await withClient(terminal, this.given, async (client, { configuration }) => {
       // Until the first write, a signal may end the process. After it, the command must report, and reopen a machine
@@ -80,15 +83,30 @@ export class LoadCommand implements ReadOptions, Disposable {
         if (stop.signal.aborted) throw new ReadError(INTERRUPTED);
         onProgress(...progress);
       };
-      await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn, catchSignals);
+      await using machine = new MachineRestore(client, call, isDryRun, warn, catchSignals);
       const refuse = (reason: string): number => report.stopped({ outcome: "refused", reason }, false);
       try {
         const onForced = this.given.force ? (problem: string) => warn(`warning: ${problem}`) : undefined;
         const more = { holdActions, savedBy: origin.cluster_id, isIntact, onForced };
-        using plan = await planWrites(client, source, { ...options, ...more }, onCompared, machine);
+        await using range = await RestoreRange.of(client, source, options, warn);
+        options.overwrite = range.overwrite;
+        using plans = new DisposableStack();
+        const compare = async (items: Items): Promise<Plan> =>
+          plans.use(await planWrites(client, items, { ...options, ...more }, onCompared, machine));
+        let plan = await compare(source);
         if (plan.problem !== null) return refuse(plan.problem);
         await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         if (deletion === null && source.lists?.length) warnOfReplacedLists(plan, warn);
+        const closes = !isDryRun && (needsBatches(plan) || range.takesOver);
+        if (closes) {
+          catchSignals();
+          await range.close(plan);
+          if (await range.hasChangedSince(plan)) {
+            plan = await compare(plan.source);
+            if (plan.problem !== null) return refuse(plan.problem);
+            await range.close(plan);
+          }
+        }
         report.work = machine.work;
         for (const line of describeHolds(report.work, this.given.config, isDryRun)) warn(line);
         const { writes, counts: { same, expiring } } = plan;
@@ -104,20 +122,26 @@ export class LoadCommand implements ReadOptions, Disposable {
           const isPast = (machine.isClosed || wording.verb === "restored") &&
             await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs);
           if (machine.isClosed && !isPast) return refuse("the IDs of the state machine's commands could repeat");
-          if (needsBatches(plan)) {
+          if (closes) {
             warn(
-              `${writes} values are too much for one transaction, so clients will see them arrive in batches. ` +
-                "If this is interrupted, repeat it",
+              `writing ${counted(writes, "key")} in batches. Until that is finished, the nodes refuse the keys that ` +
+                `begin with ${JSON.stringify(range.prefix)}. If this is interrupted, repeat it`,
             );
           }
           catchSignals();
           const restoresMachine = machine.isClosed;
-          const failure = await new Loader(client, options, {
-            settled(change) {
-              report.settled(change);
-              onProgress("writing", report.changes, writes);
+          const failure = await new Loader(
+            client,
+            options,
+            {
+              settled(change) {
+                report.settled(change);
+                onProgress("writing", report.changes, writes);
+              },
             },
-          }, machine.isClosed ? machine : undefined).run(plan, stop.signal);
+            machine.isClosed ? machine : undefined,
+            closes ? range : undefined,
+          ).run(plan, stop.signal);
           if (failure !== null) return report.stopped(failure, true);
           if (restoresMachine && !await awaitRestoredIndexes(client, stop.signal)) {
             warn("some nodes may still be building their indexes: see paxos status");

@@ -62,6 +62,8 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       ? "Use `paxos kv export PREFIX` with a prefix that the token may read"
       : failure.outcome === "refused" && failure.code === "tcp_blocked"
       ? "Or run this command on the host of a node"
+      : failure.outcome === "refused" && failure.code === "unavailable"
+      ? "Then try again"
       : local
       ? "Start one of the nodes"
       : `If most nodes are gone for good: ${

@@ -31,6 +31,7 @@ import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagn
 import { adviceOf, missingConfiguration, missingMachineFile, summaryOf } from "../../client/diagnosis/summary.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
 import { routerOf } from "../../client/routing/router.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 
 /** The page that explains every code, relative to the root of the repository. */
 export const FINDINGS_PAGE = "src/docs/reference/findings.md";
@@ -177,7 +178,7 @@ async function probeNode(
     return { kind: "unreachable", node: name, text, next: "check the name, its DNS record and the name server" };
   }
   const [read, answersUnauthenticated, inspection] = await Promise.all([
-    client.get({ node: name, local: true, timeoutMs: RETRY_MS }),
+    client.get({ ...EVEN_IF_CLOSED, node: name, local: true, timeoutMs: RETRY_MS }),
     secretFile !== undefined && answersWithoutSecret(name, cluster, address),
     inspectNode({ name, cluster, address, stateDir }),
   ]);

@@ -9,6 +9,7 @@ import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { formatTable, keyField } from "../shared/listing.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 
 const MAX_WAIT_SECONDS = 86_400;
 
@@ -38,7 +39,7 @@ export const jobs: Command = command({
   const options = callOf(given);
   return withClient(terminal, given, async (client, { explainIfSlow }) => {
     // Only this short read may be explained as an outage: the scan takes long in a healthy cluster too.
-    const reached = await explainIfSlow(client.get({ ...options, key: client.probeKey }));
+    const reached = await explainIfSlow(client.get({ ...options, ...EVEN_IF_CLOSED, key: client.probeKey }));
     if (reached.outcome === "unknown") return reportFailedRead(reached, terminal);
     using progress = new TaskProgress();
     try {

@@ -13,6 +13,7 @@ const subcommands: Readonly<Record<string, Loader>> = {
   export: () => import("./export.ts").then(({ kvExport }) => kvExport),
   history: () => import("./history.ts").then(({ history }) => history),
   rollback: () => import("./rollback.ts").then(({ rollback }) => rollback),
+  reopen: () => import("./reopen.ts").then(({ reopen }) => reopen),
 };
 
 export const kv: Command = group({

@@ -2,7 +2,7 @@
 import { orThrow, ReadError, statusOrThrow } from "../../backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
-import type { StatusResult } from "../../protocol/requests.ts";
+import { EVEN_IF_CLOSED, type StatusResult } from "../../protocol/requests.ts";
 import { fromJson } from "../../common/json.ts";
 import { failedQueryToJson } from "../../server/http/json.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
@@ -69,7 +69,7 @@ export function withMachine(
   return withClient(terminal, given, async (client, { explainIfSlow }) => {
     try {
       // Any other cluster would store a command as its unnamed value. The read finds a node that is up to date.
-      const { node } = orThrow(await explainIfSlow(client.get({ ...call, key: client.probeKey })));
+      const { node } = orThrow(await explainIfSlow(client.get({ ...call, ...EVEN_IF_CLOSED, key: client.probeKey })));
       const status = await statusOrThrow(client, node, call);
       if (status.machine === undefined) {
         throw new ReportedError("This cluster runs no state machine. For its keys, use `paxos kv`.");

@@ -3,6 +3,7 @@ import { PaxosClient } from "../../client/client.ts";
 import type { OutageCause } from "../../client/calls/outages.ts";
 import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../system/config/configuration.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 
 const REQUEST_TIMEOUT_MS = 1000;
 
@@ -23,7 +24,7 @@ export async function outageCause(
   }
   // Read an arbitrary key, because the default key may have a large value.
   const reads = await Promise.all(
-    nodes.map((node) => client.get({ node, key: "-", local: true, timeoutMs: REQUEST_TIMEOUT_MS })),
+    nodes.map((node) => client.get({ ...EVEN_IF_CLOSED, node, key: "-", local: true, timeoutMs: REQUEST_TIMEOUT_MS })),
   );
   const refusals = reads.flatMap((read) =>
     read.outcome === "refused" && read.code === "other_cluster_name" ? [read.reason] : []

@@ -1,5 +1,5 @@
 // The requests that read: a value or a query, the store's keys, the quota, and the updates of a value.
-import { BRIEF_STATUS, type ClientResponse } from "../../protocol/requests.ts";
+import { BRIEF_STATUS, type ClientResponse, EVEN_IF_CLOSED, UNCHECKED } from "../../protocol/requests.ts";
 import {
   asksForPrefix,
   AT_LEAST,
@@ -47,6 +47,7 @@ export async function read<T>(
   const nodes = node === undefined ? router.nodes.candidates() : await router.candidates(node);
   let running: ReadonlySet<string> | undefined;
   const ifSlow = { atMs: untilMs - timeoutMs / 2, run: () => running = findRunning(router, nodes, timeoutMs / 2) };
+  if (UNCHECKED in options) question = { ...question, ...EVEN_IF_CLOSED };
   const found = await router.ask(nodes, question, untilMs, judge, { signal, ifSlow });
   if (found !== null) return found.value;
   if (router.isStopping) return { outcome: "refused", ...await router.stopRefusal() };

@@ -1,7 +1,7 @@
 // Sends updates: each in a session, and in the order of its call.
 import { BRIEF_STATUS, type ProposeRequest } from "../../protocol/requests.ts";
 import { idempotencyKeyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES, stepsTooLarge, tooLarge } from "../../store/limits.ts";
-import type { SessionTag } from "../../store/operations.ts";
+import type { RangeChange, SessionTag } from "../../store/operations.ts";
 import { isRenewal, type Step } from "../../store/steps.ts";
 import { within } from "../../system/platform/within.ts";
 import { type CallOptions, callTimeoutOf, DEFAULT_TIMEOUT_MS, type ProposeOptions, tokenIn } from "../api/options.ts";
@@ -19,6 +19,9 @@ const MAY_BE_CHOSEN = "the value may still be chosen";
  * The option that lets a transaction write a machine's items. It is a symbol, because it is not part of the API.
  */
 export const RESTORES: unique symbol = Symbol("restores");
+
+/** The option with the `RangeChange` of a transaction. */
+export const CHANGES_RANGE: unique symbol = Symbol("changes range");
 
 /** The option with further fields of a command's update. */
 export const COMMAND_FIELDS: unique symbol = Symbol("command fields");
@@ -103,7 +106,9 @@ export function proposeSteps(
   options: CallOptions,
   turn: Turn | null,
 ): Promise<ProposeOutcome> {
-  const write = RESTORES in options ? { value: null, steps, restores: true } : { value: null, steps };
+  const write: Write = { value: null, steps };
+  if (RESTORES in options) write.restores = true;
+  if (CHANGES_RANGE in options) write.range = options[CHANGES_RANGE] as RangeChange;
   return proposeUpdate(router, write, options, turn);
 }
 

@@ -1,5 +1,5 @@
 // The request for changes of the built-in store, and its answers.
-import type { ChangesResult, GapResult } from "../../protocol/requests.ts";
+import { type ChangesResult, EVEN_IF_CLOSED, type GapResult, UNCHECKED } from "../../protocol/requests.ts";
 import type { KeyChange } from "../../store/rows/changes.ts";
 import { compareKeys } from "../../common/key_order.ts";
 import { revisionOf } from "../../store/steps.ts";
@@ -36,7 +36,8 @@ export async function readChanges(router: Router, options: ChangesOptions): Prom
   const question = { operation: "changes", key, prefix, after, timeoutMs: waits ? Math.ceil(timeoutMs) : 0 } as const;
   if (!waits) return await read(router, question, changesJudge(), options, signal);
   const nodes = await router.candidates(node);
-  const found = await router.ask(nodes, question, performance.now() + timeoutMs, changesJudge(), { signal });
+  const asked = UNCHECKED in options ? { ...question, ...EVEN_IF_CLOSED } : question;
+  const found = await router.ask(nodes, asked, performance.now() + timeoutMs, changesJudge(), { signal });
   return found?.value ?? { outcome: "unknown", reason: "nothing has changed, or no node has answered" };
 }
 
@@ -84,7 +85,7 @@ export function updatesOf(changes: readonly KeyChange[]): KvUpdate[] {
 }
 
 export const REPLACED = "the cluster was recovered or re-created";
-export const NO_HISTORY = "the history no longer reaches back that far, or the cluster has been recovered since";
+export const NO_HISTORY = "the history no longer reaches back that far, or a recovery or a large restore came between";
 
 export function notReached(last: number): string {
   return `this cluster has only reached revision ${last}, so it may have been re-created`;

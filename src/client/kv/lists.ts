@@ -297,7 +297,8 @@ export function entriesOf(rows: readonly Row[], { [DECODE]: decode }: Options): 
 
 async function pageOf(found: Answer<ListedResult> | ReadFailure, options: Options): Promise<Page> {
   if (found.outcome !== "value") return found;
-  const { outcome, rows, revision, nodeInstanceNumber, node, more = false } = found;
+  const { outcome, rows, revision, nodeInstanceNumber, node, more = false, closed } = found;
   const resumeRevision = revisionAt(nodeInstanceNumber) - 1;
-  return { outcome, entries: await entriesOf(rows, options), revision, resumeRevision, nodeInstanceNumber, node, more };
+  const entries = await entriesOf(rows, options);
+  return { outcome, entries, revision, resumeRevision, nodeInstanceNumber, node, more, ...(closed && { closed }) };
 }

@@ -2,6 +2,7 @@
 import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../store/steps.ts";
 import type { CallOptions } from "../api/options.ts";
 import type { GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
+import type { ClosedRange } from "../../store/operations.ts";
 
 /** A key with its value and metadata. */
 export interface KvEntry extends Omit<KeyValue, "value" | "binary"> {
@@ -41,6 +42,8 @@ export interface KvPage extends KvListing {
   readonly resumeRevision: number;
   /** Whether keys remain. To continue, pass the last key as `after`. */
   readonly more: boolean;
+  /** @internal See `ListedResult.closed`. */
+  readonly closed?: readonly ClosedRange[];
 }
 
 /** The result of `leases`. */

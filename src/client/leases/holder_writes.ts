@@ -7,10 +7,10 @@ import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { ValueCalls } from "../calls/update.ts";
 import { OTHER_CLUSTER } from "../calls/writes.ts";
 import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor, JOB_RECORD, keyLeaseOf } from "./claim.ts";
+import { CONSUL_LOCK_FLAGS } from "../../store/rows/row.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 
 const MAX_LAST_READS = 1000;
-/** Consul's clients set these flags on a lock, and leave its value behind when they release it. */
-const CONSUL_LOCK_FLAGS = String(0x2ddccbc058a50c18n);
 
 const KEY_CHANGED: ProposeOutcome = {
   outcome: "not_chosen",
@@ -56,7 +56,8 @@ export class HolderWrites implements ValueCalls {
 
   /** Reads the key with its claim. */
   async get({ key = "", ...options }: GetOptions): Promise<ClaimRead> {
-    const row = await this.client.kv.get(key, options);
+    // A node cannot tell the absent key of an election from one that a restore has yet to write.
+    const row = await this.client.kv.get(key, { ...options, ...EVEN_IF_CLOSED });
     if (row.outcome !== "value") return row;
     const { outcome, entry, nodeInstanceNumber, node } = row;
     const read = options.local ? "local" : "linearizable";
@@ -95,7 +96,7 @@ export class HolderWrites implements ValueCalls {
     const own = this.#isVersionAt(this.#last, expectInstance) ? this.#last : null;
     let ifRevision = expectInstance === undefined ? 0 : own?.revision;
     if (ifRevision === undefined) {
-      const found = await kv.get(key, { keysOnly: true, ...left() });
+      const found = await kv.get(key, { keysOnly: true, ...EVEN_IF_CLOSED, ...left() });
       if (found.outcome === "unknown") return { ...found, node: null };
       if (found.outcome === "refused") {
         return { ...found, outcome: "not_chosen", cause: found.cause ?? "refused", node: null };

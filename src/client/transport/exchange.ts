@@ -1,6 +1,6 @@
 // The table of open requests. Each goes to one node, and is retransmitted until it is answered or times out.
 import { InFlightMap } from "../../common/in_flight_map.ts";
-import { BRIEF, BRIEF_ID, type ClientRequest, type ClientResponse, OPEN_ID, PING } from "../../protocol/requests.ts";
+import { type ClientRequest, type ClientResponse, idPrefixOf, PING } from "../../protocol/requests.ts";
 import { clientRequest } from "../../protocol/wire/client_shapes.ts";
 import type { AddressBook } from "../../system/net/address_book.ts";
 import type { Connection } from "../../system/net/connection.ts";
@@ -88,7 +88,7 @@ export class Exchange {
   /** Sends a question to one node. The caller may get its response before this returns. */
   start(node: string, question: Question, caller: Caller): void {
     if (this.closed) return caller.answered(node, null);
-    const requestId = `${BRIEF in question ? BRIEF_ID : OPEN_ID}${crypto.randomUUID()}`;
+    const requestId = `${idPrefixOf(question)}${crypto.randomUUID()}`;
     const request: ClientRequest = { ...question, requestId };
     // Requests share datagrams, and one invalid request would make a node discard them all.
     const problem = clientRequest(request);

@@ -4,6 +4,7 @@ import {
   type GetRequest,
   IN_PROCESS,
   isLiveCheck,
+  isUnchecked,
   type LeasesRequest,
   type ListRequest,
   type SeenAnswer,
@@ -20,7 +21,8 @@ import type { ServingNode } from "./serving_node.ts";
 import { respondToBatch, respondToQuery } from "./query_replies.ts";
 import type { ReadBarrier } from "./read_barrier.ts";
 import type { Watchers } from "./watchers.ts";
-import { NO_BATCHES, OVER_BUDGET, refusal, respond, respondValue } from "./replies.ts";
+import { NO_BATCHES, OVER_BUDGET, refusal, refuseIfClosed, respond, respondValue } from "./replies.ts";
+import { overlapping } from "../../store/closed_ranges.ts";
 
 /** What a client wants to read. `isBatch` selects the form of the response. */
 type Read =
@@ -88,19 +90,32 @@ function answer(
   const nodeInstanceNumber = node.instanceNumber;
   switch (read.kind) {
     case "key": {
+      if (refuseIfClosed(node, requester, read)) return;
       const row = store.rows.get(read.key);
       if (attributesOf(row).binary) return respond(node, requester, binaryValue(read.key));
       return respondValue(node, requester, consistency, row?.[1] ?? null, row?.[2] ?? null);
     }
     case "all values":
+      if (refuseIfClosed(node, requester, { key: "", prefix: true })) return;
       if (store.bytes > MAX_UPDATE_BYTES) return respond(node, requester, tooManyValues(store.bytes));
       if (store.bytes > node.execution.budget.allowance) return respond(node, requester, OVER_BUDGET);
       return respondValue(node, requester, consistency, store.readAll(), null);
     case "list":
+      if (refuseIfClosed(node, requester, read.page)) return;
       return respondPage(node, requester, read.page, (maxBytes) => {
         const page = store.list(read.page, maxBytes);
         const { items: rows, revision, next } = page;
-        return [page, { result: "listed", rows, revision, nodeInstanceNumber, read: consistency, more: !!next }];
+        const listed = {
+          result: "listed",
+          rows,
+          revision,
+          nodeInstanceNumber,
+          read: consistency,
+          more: !!next,
+        } as const;
+        const closed = read.page.prefix && isUnchecked(requester) &&
+          overlapping(store.contents.closedRanges, read.page.key);
+        return [page, closed && closed.length > 0 ? { ...listed, closed } : listed];
       });
     case "leases":
       return respondPage(node, requester, read.page, (maxBytes) => {

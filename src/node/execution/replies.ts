@@ -12,6 +12,8 @@ import { attributesOf } from "../../store/rows/row.ts";
 import { valueBytes } from "../../store/sizes.ts";
 import type { Requester } from "../replication/pending_updates.ts";
 import type { ServingNode } from "./serving_node.ts";
+import { type ReadTarget, refusalOfRead } from "../../store/closed_ranges.ts";
+import { isUnchecked } from "../../protocol/requests.ts";
 
 type Cause = "busy" | "too_large" | "refused" | "unsupported";
 
@@ -70,14 +72,25 @@ export function refusal(cause: Cause, reason: string, code?: ReplyCode): Refused
   return { result: "refused", reason, cause, ...(code && { code }) };
 }
 
+/** Tells the client if a restore has closed what it wants to read. Returns whether it did. */
+export function refuseIfClosed(node: ServingNode, requester: Requester, target: ReadTarget): boolean {
+  const found = refusalOfRead(node.state.store, target);
+  if (found === null || isUnchecked(requester)) return false;
+  refuse(node, requester, "busy", found.text, found.code);
+  return true;
+}
+
 export function refuse(node: ServingNode, requester: Requester, cause: Cause, reason: string, code?: ReplyCode): void {
   respond(node, requester, refusal(cause, reason, code));
 }
 
-/** Returns the local value of the empty key and the instance that set it. Both are `null` for a binary value. */
+/**
+ * Returns the local value of the empty key and the instance that set it. Both are `null` for a binary or closed value.
+ */
 export function defaultKeyValue({ state }: Pick<ServingNode, "state">): Pick<ValueResult, "value" | "instanceNumber"> {
   const row = state.store.rows.get("");
-  if (row === undefined || attributesOf(row).binary) return { value: null, instanceNumber: null };
+  const isClosed = refusalOfRead(state.store, { key: "" }) !== null;
+  if (row === undefined || attributesOf(row).binary || isClosed) return { value: null, instanceNumber: null };
   return { value: row[1], instanceNumber: row[2] };
 }
 

@@ -16,7 +16,8 @@ export const LOCK_POLICY: Policy = { reserveBytes: LEASED_RESERVE_BYTES, reserve
 
 /** Returns the update, or why it is invalid. Beside a state machine, a plain value without a key is a command. */
 export function updateOf(given: ClientUpdate, hasMachine: boolean, token?: string): Update | RefusedResult {
-  const { session, key = "", value, expect, expectInstance, steps, quota, restores, idempotencyKey, batch } = given;
+  const { session, key = "", value, expect, expectInstance, steps, quota, restores, range, idempotencyKey, batch } =
+    given;
   if (idempotencyKey !== undefined && !isCommand(given)) return invalid("only a command can have an idempotency key");
   if (batch !== undefined) {
     if (!BATCH_VALUE.test(value ?? "") || Object.keys(given).length !== 3) return invalid(BAD_BATCH);
@@ -29,8 +30,9 @@ export function updateOf(given: ClientUpdate, hasMachine: boolean, token?: strin
       : { kind: "quota", session, bytes: quota };
   }
   if (steps !== undefined) {
-    const policy = steps.some(usesReserve) && { policy: LOCK_POLICY };
-    return { kind: "transaction", session, steps, ...(restores && { restores }), ...policy };
+    // The reserve makes up for the row of a restore, whose keys may fill the store.
+    const policy = (range !== undefined || steps.some(usesReserve)) && { policy: LOCK_POLICY };
+    return { kind: "transaction", session, steps, ...(restores && { restores }), ...(range && { range }), ...policy };
   }
   if (idempotencyKey !== undefined && !hasMachine) {
     const { text, code } = REFUSALS.noIdempotency();

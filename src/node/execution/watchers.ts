@@ -1,25 +1,27 @@
 import { Groups } from "../../common/groups.ts";
 import type { Requester } from "../replication/pending_updates.ts";
 import type { ClientAddress } from "../ports.ts";
-import type {
-  ChangesRequest,
-  ChangesResult,
-  GapResult,
-  SeenAnswer,
-  UpdatesResult,
-  WatchRequest,
+import {
+  type ChangesRequest,
+  type ChangesResult,
+  type GapResult,
+  isUnchecked,
+  type SeenAnswer,
+  type UpdatesResult,
+  type WatchRequest,
 } from "../../protocol/requests.ts";
 import { type InstanceChanges, isKeyChange, isSkip } from "../../store/rows/changes.ts";
 import { revisionAt } from "../../store/steps.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { respondToQuery } from "./query_replies.ts";
-import { refuse, respond } from "./replies.ts";
+import { refuse, refuseIfClosed, respond } from "./replies.ts";
 import { redirectToServingPeer, refuseUntilReceived } from "./availability.ts";
 import { recordExhausted } from "../status/recent_refusals.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
 import type { QueryNews } from "../../machine/run/queries/query_run.ts";
 import type { Call } from "../../machine/run/call.ts";
+import { refusalOfRead } from "../../store/closed_ranges.ts";
 
 /** A watcher that is this many instances behind gets its new position. */
 const FAR_BEHIND = 512;
@@ -52,6 +54,9 @@ export class Watchers {
   /** Pending requests by their ID. */
   readonly #watches = new Map<string, Watch>();
   readonly #byClient = new Groups<string>();
+  /** Wakes the `watch` requests that wait for a restore to open their target. */
+  readonly #withheld = new Map<() => void, Target>();
+  #closedRanges: unknown;
   #sweptAtMs = -Infinity;
 
   /** `node` is the node to watch. */
@@ -75,17 +80,23 @@ export class Watchers {
     const { key = "", prefix = false, from } = request;
     const target = { key, prefix };
     this.#end(request.requestId);
+    const deadlineMs = this.node.env.now() + request.timeoutMs;
+    const send = (result: UpdatesResult): void => {
+      if (!this.reader.hasUnfinished(target, result.updates.map(([at]) => at))) {
+        return respond(this.node, requester, result);
+      }
+      // A refusal would end the client's watch for good, so the request waits.
+      this.#park<void>(requester, deadlineMs, (wake) => {
+        this.#withheld.set(wake, target);
+        return () => this.#withheld.delete(wake);
+      }, () => this.add(requester, request));
+    };
     // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
     if (from === null || this.#isFarBehind(from) || (request.timeoutMs === 0 && from < this.node.instanceNumber)) {
       const first = from ?? this.node.instanceNumber;
-      return respond(
-        this.node,
-        requester,
-        this.reader.updates(target, first, this.#subscriptions.skipIdle(target, first)),
-      );
+      return send(this.reader.updates(target, first, this.#subscriptions.skipIdle(target, first)));
     }
-    const send = (result: UpdatesResult) => respond(this.node, requester, result);
-    this.#park(requester, this.node.env.now() + request.timeoutMs, (wake) => this.subscribe(target, from, wake), send);
+    this.#park(requester, deadlineMs, (wake) => this.subscribe(target, from, wake), send);
   }
 
   /**
@@ -95,11 +106,16 @@ export class Watchers {
    */
   addForChanges(requester: Requester, { requestId, key, prefix, after, timeoutMs }: ChangesRequest): void {
     const { node } = this;
-    const target = { key, prefix };
+    const target = { key, prefix, seesRestores: prefix && isUnchecked(requester) };
     this.#end(requestId);
     if (refuseUntilReceived(node, requester)) return;
     const from = instanceAbove(after);
-    const send = (result: ChangesResult | GapResult) => respond(node, requester, result);
+    const send = (result: ChangesResult | GapResult): void => {
+      // A prefix gets a gap, and the listing that follows is refused.
+      const instances = result.result === "changes" && !prefix ? result.changes.map((change) => change[2]) : [];
+      if (this.reader.hasUnfinished(target, instances) && refuseIfClosed(node, requester, target)) return;
+      respond(node, requester, result);
+    };
     if (timeoutMs > 0 && !this.#isFarBehind(from)) {
       return this.#park(
         requester,
@@ -256,6 +272,14 @@ export class Watchers {
 
   /** Call this when an instance was applied. */
   applied(): void {
+    this.#notify();
+    const { store, store: { contents: { closedRanges } } } = this.node.state;
+    if (closedRanges === this.#closedRanges) return;
+    this.#closedRanges = closedRanges;
+    for (const [wake, target] of [...this.#withheld]) if (refusalOfRead(store, target) === null) wake();
+  }
+
+  #notify(): void {
     const { instanceNumber, state: { store: { history } }, execution: { runtime } } = this.node;
     const unseen = this.#unseen;
     this.#unseen = instanceNumber;

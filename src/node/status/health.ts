@@ -8,6 +8,7 @@ import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ServingNode } from "../execution/serving_node.ts";
 import { defaultKeyValue, respond } from "../execution/replies.ts";
+import { CLOSED_RANGE_ADVICE } from "../../store/refusals.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -220,11 +221,19 @@ export class Health {
       ...(receiving === null ? this.node.execution.progress.troubles : [diagnostic("waiting", name, receiving)]),
       ...voter.troubles,
       ...machines.troubles,
+      ...this.node.state.contents.closedRanges.map(([prefix]) => unfinishedRestore(prefix)),
       ...runtimeTroubles,
       ...this.node.replication.stateChecksums.troubles,
       ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),
     ];
   }
+}
+
+/** The prefix is in parentheses, which `publicStatus` empties. */
+function unfinishedRestore(prefix: string): Diagnostic {
+  const keys = `those that begin with ${JSON.stringify(prefix)}`;
+  const text = `a restore or import is running or was interrupted, so some keys are refused (${keys})`;
+  return diagnostic("restoring", null, text, CLOSED_RANGE_ADVICE);
 }
 
 /** What a packet has left for the members. */

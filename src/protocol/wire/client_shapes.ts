@@ -32,7 +32,7 @@ import {
   type Validator,
   whole,
 } from "./shapes.ts";
-import { after, batchCommands, idempotencyKey, name, session } from "./entry_shapes.ts";
+import { after, batchCommands, idempotencyKey, name, range, session } from "./entry_shapes.ts";
 import { member, predecessors, proposalId } from "./peer_shapes.ts";
 import { anyCode, capacity, diagnostic, machine, peer, rules, secrets, tcpLink, transfer } from "./status_shapes.ts";
 import { detailedLease, keyChange, leaseId, quota, revision, row, steps, usage } from "./store_shapes.ts";
@@ -51,6 +51,7 @@ const plain = recordOf<ClientUpdate>("refuse", { value: orNull(text()), session 
   steps,
   quota,
   restores: flag,
+  range,
   idempotencyKey,
   batch: batchCommands,
 });
@@ -58,7 +59,7 @@ const transaction = record({
   value: (json) => json === null ? null : " must be null",
   session: anything,
   steps: anything,
-}, { quota: anything, restores: anything });
+}, { quota: anything, restores: anything, range: anything });
 const plainOrTransaction: Validator = (json) =>
   plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 
@@ -158,7 +159,7 @@ export const clientResponse: Shape<ClientResponse> = unionOf<
       revision,
       nodeInstanceNumber: whole(),
       read: oneOf("linearizable", "local"),
-    }, { more: flag }],
+    }, { more: flag, closed: listOf(tuple([text(), text()])) }],
     leases: [{ leases: listOf(detailedLease), revision }, { more: flag }],
     updates: [{ from: whole(), next: whole(), updates: listOf(tuple([whole(), maybeText])) }],
     changes: [{ changes: listOf(keyChange), through: revision }, {

@@ -7,6 +7,7 @@ import type {
   Invocation,
   Operation,
   Policy,
+  RangeChange,
   SessionTag,
   Update,
 } from "../../store/operations.ts";
@@ -48,6 +49,10 @@ export const after: Shape<EarlierUpdate> = recordOf<EarlierUpdate>("refuse", { s
 export const refusalCode: Shape<string> = text(32, 1);
 
 const key = text(MAX_KEY_UNITS);
+const restoreId = text(64, 1);
+export const range: Shape<RangeChange> = recordOf<RangeChange>("refuse", { prefix: key, from: listOf(restoreId) }, {
+  to: restoreId,
+});
 const refusal = replicatedRecord<Refusal>({ code: refusalCode as Validator as Shape<RefusalCode>, text: text() }, {
   data: text(),
 });
@@ -64,7 +69,7 @@ function kinds<T extends { kind: string }>(cases: Kinds<T>): Shape<T> {
 /** The updates that become operations as they are. */
 const WRITES: Kinds<Update & Operation> = {
   put: [{ session, key, value: orNull(text()) }, { expect: orNull(text()), expectInstance: whole(), after, policy }],
-  transaction: [{ session, steps }, { restores: flag, after, policy }],
+  transaction: [{ session, steps }, { restores: flag, range, after, policy }],
   quota: [{ session, bytes: quota }],
 };
 const CALLS: Kinds<Update & Invocation> = {

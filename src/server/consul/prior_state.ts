@@ -5,7 +5,7 @@ import { entryOf } from "../../client/kv/encoding.ts";
 import { hasHistoryOf, isIntact } from "../http/node_view.ts";
 import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
-import { isKeyChange, type KeyChange } from "../../store/rows/changes.ts";
+import { isKeyChange, isRestoreMark, type KeyChange } from "../../store/rows/changes.ts";
 import { Contents } from "../../store/rows/contents.ts";
 import { MAX_LIST_BYTES, take } from "../../store/rows/listing.ts";
 import { instanceOf, revisionAt, revisionOf, type Row } from "../../store/steps.ts";
@@ -13,6 +13,8 @@ import type { Table } from "../../store/rows/table.ts";
 import { DELETES, GETS, type Operation, selectionOf } from "./operations.ts";
 import { resultsTooLarge } from "./protocol.ts";
 import { createRow, pickAttributes } from "../../store/rows/row.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
+import { refusalOfRead } from "../../store/closed_ranges.ts";
 
 /** How long to wait for the local node before asking the others, whose history is limited too. */
 const CATCH_UP_MS = 500;
@@ -30,10 +32,16 @@ export class PriorState {
   /** `#rows` includes all changes up to this cursor's position. */
   readonly #cursor: ChangeCursor;
 
-  /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
+  /**
+   * Starts from the local copy; `null` if that may be far behind, or a restore has closed the keys. Throws if the
+   * operations read too much.
+   */
   static fromCopy(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
     const { state, instanceNumber, execution: { health } } = options.node;
     if (!isIntact(state) || !health.isInTouch) return null;
+    if (operations.some(({ verb, key }) => refusalOfRead(state.store, { key, prefix: verb === "get-tree" }))) {
+      return null;
+    }
     return new PriorState(options, operations, state.store.rows, instanceNumber);
   }
 
@@ -84,7 +92,7 @@ export class PriorState {
     const { client, name, node } = this.options;
     if (node.instanceNumber <= instanceOf(revision) && node.execution.health.isInTouch) {
       // A linearizable read waits until the node has applied everything that is chosen.
-      await client.kv.get("", { keysOnly: true, node: name, timeoutMs: CATCH_UP_MS });
+      await client.kv.get("", { ...EVEN_IF_CLOSED, keysOnly: true, node: name, timeoutMs: CATCH_UP_MS });
     }
     if (!this.#followOwnHistory(revision) && !await this.#followPeers(revision, reporter)) return null;
     return [...this.#rows.values()].filter((row) => row !== undefined).map(entryOf);
@@ -98,6 +106,8 @@ export class PriorState {
     if (last < first || instanceNumber <= last || store.history.from(instanceNumber) > first) return false;
     for (const [[instanceNumber, changes]] of store.history.since(first)) {
       if (instanceNumber > last) break;
+      // A restore has begun meanwhile. The peers report a gap instead of its batches.
+      if (changes.some(isRestoreMark) && changes.some((it) => isKeyChange(it) && this.#covers(it[0]))) return false;
       for (const change of changes) if (isKeyChange(change) && revisionOf(change) < revision) this.#apply(change);
     }
     return true;

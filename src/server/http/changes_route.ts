@@ -1,6 +1,6 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
 import { gapText, NO_HISTORY, notReached, oldestRevision, updatesOf } from "../../client/kv/changes.ts";
-import type { ChangesResult } from "../../protocol/requests.ts";
+import { type ChangesResult, EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import { revisionAt } from "../../store/steps.ts";
 import { hasHistoryOf } from "./node_view.ts";
@@ -25,7 +25,10 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   // Read through a quorum. If `after` is ahead of this node, only that shows whether the node lags or `after` is from
   // another cluster.
   if (after === null || after >= revisionAt(node.instanceNumber)) {
-    const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
+    const found = await polls.read(
+      "revision",
+      () => client.kv.get("", { ...EVEN_IF_CLOSED, keysOnly: true, timeoutMs: TIMEOUT_MS }),
+    );
     if (found.outcome !== "value") return readFailureResponse(found);
     const last = revisionAt(found.nodeInstanceNumber) - 1;
     if (after === null) return json(200, { revision: last, changes: [] });
@@ -38,8 +41,8 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
     let isParked = false;
     const cancel = node.execution.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
       // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
-      // that save. Only within the node's step does `hasVoted` tell.
-      const isFinal = isParked && !node.out.hasVoted;
+      // that save. Only within the node's step does `hasVoted` tell. During a restore, the node may refuse the request.
+      const isFinal = isParked && !node.out.hasVoted && node.state.store.contents.closedRanges.length === 0;
       // Use the result only if it has changes. Otherwise ask through the client: another node may have a longer
       // history, or more capacity.
       if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;

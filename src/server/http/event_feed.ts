@@ -40,6 +40,9 @@ export class EventFeed implements NodeLog {
   /** Returns the fields added to each `state` event: the members and the lease. */
   extraFields: () => Readonly<Record<string, unknown>> = () => ({});
 
+  /** Whether a restore is unfinished. Events would show its batches, so no reader gets values meanwhile. */
+  isRestoring: () => boolean = () => false;
+
   get showsMessages(): boolean {
     return this.#readers.size > 0;
   }
@@ -96,7 +99,8 @@ export class EventFeed implements NodeLog {
   }
 
   #format(event: string, fields: Readonly<Record<string, unknown>>, hasValues: boolean): string {
-    return toServerSentEvent(logLine(this.name, event, hasValues ? fields : withoutValues(event, fields)));
+    const shown = hasValues && !this.isRestoring() ? fields : withoutValues(event, fields);
+    return toServerSentEvent(logLine(this.name, event, shown));
   }
 
   #publish(event: string, fields: Readonly<Record<string, unknown>>): void {

@@ -66,7 +66,13 @@ function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFin
 }
 
 /** The problems whose text has the keys of items in parentheses. */
-const NAMES_ITEMS: readonly Diagnostic["code"][] = ["index_failed", "index_halted", "misfit_items", "unfit_file"];
+const NAMES_ITEMS: readonly Diagnostic["code"][] = [
+  "index_failed",
+  "index_halted",
+  "misfit_items",
+  "restoring",
+  "unfit_file",
+];
 
 /**
  * Removes the value from a status, and the error of a failed migration or index, which can quote the machine's state.

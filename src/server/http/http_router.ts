@@ -117,6 +117,7 @@ export class HttpRouter {
       stopping,
       ui: options.ui,
     };
+    feed.isRestoring = () => node.state.store.contents.closedRanges.length > 0;
     feed.extraFields = () => {
       const { master, leaseRemainingMs } = node.leaseStatus();
       return { nodes: node.state.members.names, master, lease_remaining_ms: leaseRemainingMs };

@@ -1,5 +1,6 @@
 import type { PaxosClient } from "../../client/client.ts";
 import type { NodeView } from "./node_view.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 
 export const CHECK_INTERVAL_MS = 1000;
 /** How long a node without a quorum of its own tries to read through any other node. Shorter outages end no request. */
@@ -68,7 +69,9 @@ export class QuorumMonitor {
 
   async #probe(): Promise<void> {
     this.#isProbing = true;
-    const found = await this.client.kv.get("", { keysOnly: true, timeoutMs: PROBE_MS }).catch(() => null);
+    const found = await this.client.kv.get("", { ...EVEN_IF_CLOSED, keysOnly: true, timeoutMs: PROBE_MS }).catch(() =>
+      null
+    );
     this.#isProbing = false;
     if (this.stopping.aborted) return;
     this.#hasProbeFailed = found === null || found.outcome === "unknown";

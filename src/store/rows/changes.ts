@@ -1,5 +1,5 @@
 // The records in which the store reaches disks, peers and watchers.
-import { jsonBytes } from "../limits.ts";
+import { jsonBytes, RESTORES_KEY } from "../limits.ts";
 import { isShortAscii, scalarBytes, valueBytes } from "../sizes.ts";
 import type { KeyLease, Row, Tombstone } from "../steps.ts";
 
@@ -79,4 +79,9 @@ export function weightOf(changes: readonly Change[]): number {
 /** Returns the size of changes as JSON, with a comma after each, from their weight. */
 export function jsonBytesOf(changes: readonly Change[], weight: number): number {
   return weight - OVERHEAD_BYTES * (changes.length + 1) + changes.length;
+}
+
+/** Returns whether this is the first change of a transaction of a restore in batches. */
+export function isRestoreMark(change: Change): change is KeyChange {
+  return isKeyChange(change) && change[0] === RESTORES_KEY;
 }

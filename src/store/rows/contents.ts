@@ -13,12 +13,13 @@ import {
 import { leaseHash } from "./digest.ts";
 import { Groups } from "../../common/groups.ts";
 import { History } from "./history.ts";
-import { historyWeightOf } from "../limits.ts";
+import { historyWeightOf, RESTORES_KEY } from "../limits.ts";
 import { leaseBytes, valueBytes } from "../sizes.ts";
 import type { Row } from "../steps.ts";
 import { Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../paxos/chain/invariant.ts";
+import type { ClosedRange } from "../operations.ts";
 
 /**
  * The keys and leases of the store, with their indexes and recent changes.
@@ -37,6 +38,7 @@ export class Contents {
   readonly #bytesByLease = new Map<string, number>();
   #delayedBytes = 0;
   #endedLeases = 0;
+  #closedRanges: readonly ClosedRange[] | undefined;
   /** @internal The length of the longest value that this copy has held. */
   longestValue = 0;
   /**
@@ -59,6 +61,11 @@ export class Contents {
   /** The size that counts towards the limit. */
   get bytes(): number {
     return this.rows.bytes + this.#delayedBytes;
+  }
+
+  /** @internal The ranges of unfinished restores. Every read and write asks for them, which must cost no lookup. */
+  get closedRanges(): readonly ClosedRange[] {
+    return this.#closedRanges ??= JSON.parse(this.rows.get(RESTORES_KEY)?.[1] ?? "[]");
   }
 
   get liveLeases(): number {
@@ -90,6 +97,7 @@ export class Contents {
   #accountRow(row: Row, sign: 1 | -1): number {
     const key = row[0];
     const bytes = rowBytes(row);
+    if (key === RESTORES_KEY) this.#closedRanges = undefined;
     this.observer?.(row, sign * bytes);
     for (const listener of this.rowListeners) listener(row, sign);
     this.longestValue = Math.max(this.longestValue, row[1].length);
@@ -152,6 +160,7 @@ export class Contents {
     });
     for (const row of toMeasure.values().map((key) => rows.get(key))) if (row !== undefined) this.#accountRow(row, 1);
     rows.finishWrites(bytes - this.#delayedBytes);
+    this.#closedRanges = undefined;
   }
 
   /** Returns the sum that the digest would have after replaying these changes. */

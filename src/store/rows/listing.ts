@@ -3,6 +3,7 @@ import { compareKeys } from "../../common/key_order.ts";
 import { valueBytes } from "../sizes.ts";
 import type { Row } from "../steps.ts";
 import { withValue } from "./row.ts";
+import { RESTORES_KEY } from "../limits.ts";
 
 /** The size of a page as JSON, unless it has a single item. It keeps the node's pause short. */
 export const PAGE_BYTES = 500_000;
@@ -98,7 +99,7 @@ function* selected(seek: Seek, { key, prefix, keysOnly, after, separator }: Sele
         start = folder + LAST_UNIT;
         break;
       }
-      if (name === after) continue;
+      if (name === after || name === RESTORES_KEY) continue;
       folder = folderOf(name, key, separator);
       yield keysOnly ? withValue(row, "") : row;
     }

@@ -207,6 +207,15 @@ export function isElectionFlags(flags: string | undefined): boolean {
   return flags !== undefined && (flags === ELECTION_FLAGS || JOB_FLAGS.test(flags));
 }
 
+/** Consul's clients set these flags on a lock, and leave its value behind when they release it. */
+export const CONSUL_LOCK_FLAGS: string = String(0x2ddccbc058a50c18n);
+/** Consul's clients set these on the key that lists a semaphore's holders, which has no session itself. */
+export const SEMAPHORE_FLAGS: string = String(0xe0f69a2baa414de0n);
+
+export function isLockFlags(flags: string | undefined): boolean {
+  return isElectionFlags(flags) || flags === CONSUL_LOCK_FLAGS || flags === SEMAPHORE_FLAGS;
+}
+
 /** Returns whether a step belongs to a lock or an election, which a full store must not block. */
 export function usesReserve(step: Step): boolean {
   return step.op === "set" && (step.lease !== undefined || step.ifLease !== undefined || isElectionFlags(step.flags));

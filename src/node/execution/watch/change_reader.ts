@@ -1,12 +1,20 @@
 // Answers `changes` and `watch` from the store's history.
 import type { ChangesResult, GapResult, UpdatesResult } from "../../../protocol/requests.ts";
 import { DEFAULT_SIZES } from "../../sizes.ts";
-import { historyWeightOf } from "../../../store/limits.ts";
-import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../../store/rows/changes.ts";
+import { historyWeightOf, RESTORES_KEY } from "../../../store/limits.ts";
+import {
+  changeBytes,
+  type InstanceChanges,
+  isKeyChange,
+  isRestoreMark,
+  isSkip,
+  type KeyChange,
+} from "../../../store/rows/changes.ts";
 import { watchedTextOf } from "../../../store/rows/row.ts";
 import { instanceOf, revisionAt, revisionOf } from "../../../store/steps.ts";
 import type { ServingNode } from "../serving_node.ts";
 import { matches, type Target } from "./subscriptions.ts";
+import { overlapping, refusalOfRead } from "../../../store/closed_ranges.ts";
 
 /**
  * An answer ends with the revision that takes it beyond this number of examined changes, so that no request pauses the
@@ -43,6 +51,15 @@ export class ChangeReader {
   /** The last revision whose changes this node has applied. */
   get revision(): number {
     return revisionAt(this.node.instanceNumber) - 1;
+  }
+
+  /** Returns whether one of these instances may have changed the target for a restore that is still unfinished. */
+  hasUnfinished(target: Target, instances: readonly number[]): boolean {
+    const { store } = this.node.state;
+    return refusalOfRead(store, target) !== null && instances.some((instanceNumber) => {
+      const [record] = store.history.since(instanceNumber).next().value ?? [];
+      return record?.[0] !== instanceNumber || record[1].some(isRestoreMark);
+    });
   }
 
   /** Returns the share of the history that has been written since an instance. */
@@ -126,6 +143,7 @@ export class ChangeReader {
     let bytes = 0;
     let scanned = 0;
     let previous = after;
+    let restoreRevision = 0;
     const answer = (through: number): ChangesResult => {
       budget.spend(bytes + SCAN_UNITS * scanned);
       const optional = { ...(times.length > 0 && { times }), ...(through < last && { more: true }) };
@@ -142,9 +160,15 @@ export class ChangeReader {
         if (mayEnd && this.#isFull(bytes, scanned)) return answer(previous);
         if (revision <= after || !isKeyChange(change)) continue;
         previous = revision;
-        if (matches(target, change[0])) {
-          changes.push(change);
-          bytes += changeBytes(change);
+        if (change[0] === RESTORES_KEY) restoreRevision = revision;
+        const shown = shownChange(target, change);
+        if (shown !== null) {
+          // After each batch of a restore, the prefix is a mixture. A gap makes the watcher list it again instead.
+          if (revision === restoreRevision && target.prefix && !target.seesRestores) {
+            return changes.length > 0 ? answer(revision - 1) : { result: "gap", oldest: revision };
+          }
+          changes.push(shown);
+          bytes += changeBytes(shown);
           if (record[2] !== undefined && times.at(-1)?.[0] !== record[0]) {
             times.push([record[0], record[2]]);
             bytes += TIME_BYTES;
@@ -159,6 +183,15 @@ export class ChangeReader {
     }
     return answer(last);
   }
+}
+
+/** Returns what a watcher gets of a change. A mark only says whether a restore has closed some of its keys. */
+function shownChange(target: Target, change: KeyChange): KeyChange | null {
+  if (change[0] !== RESTORES_KEY || !target.seesRestores) return matches(target, change[0]) ? change : null;
+  const isClosed = overlapping(JSON.parse(change[1] ?? "[]"), target.key).length > 0;
+  return isClosed
+    ? [RESTORES_KEY, "restoring", change[2], change[3] ?? 0]
+    : [RESTORES_KEY, null, change[2], change[3] ?? 0];
 }
 
 /** For a prefix, one `null` stands for all matching changes. A binary value counts as a deletion. */

@@ -1,14 +1,17 @@
 import { type InstanceChanges, isKeyChange, type KeyChange } from "../../../store/rows/changes.ts";
 import type { ServingNode } from "../serving_node.ts";
+import { RESTORES_KEY } from "../../../store/limits.ts";
 
 /** A key, or with `prefix` all keys that begin with it. */
 export interface Target {
   readonly key: string;
   readonly prefix?: boolean;
+  /** Whether the watcher gets the batches of a restore, and the marks by which it can tell when one is unfinished. */
+  readonly seesRestores?: boolean;
 }
 
 export function matches({ key, prefix }: Target, changed: string): boolean {
-  return prefix ? changed.startsWith(key) : changed === key;
+  return (prefix ? changed.startsWith(key) : changed === key) && changed !== RESTORES_KEY;
 }
 
 export interface Subscription<Result = unknown> {
@@ -109,6 +112,10 @@ export class Subscriptions {
     for (const change of changes) {
       if (!isKeyChange(change)) continue;
       const [key] = change;
+      if (key === RESTORES_KEY) {
+        for (const prefixes of this.#prefixes.values()) for (const watched of prefixes.values()) note(watched, change);
+        continue;
+      }
       note(this.#keys.get(key), change);
       for (const [length, prefixes] of this.#prefixes) {
         if (length <= key.length) note(prefixes.get(key.slice(0, length)), change);

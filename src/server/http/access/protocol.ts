@@ -69,7 +69,7 @@ function withToken<R extends GetRequest | ProposeRequest>(
 }
 
 async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
-  const { steps: given, quota, restores, session: tag, ...command } = request.update;
+  const { steps: given, quota, restores, range, session: tag, ...command } = request.update;
   const { name } = access.authenticate();
   access.bringsSession = true;
   if (quota !== undefined) access.forbid("set the quota", NEEDS_SECRET, { op: "quota" });
@@ -79,8 +79,10 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   const { after } = request;
   const order = after && { after: { ...after, session: await sessionOf(name, after.session) } };
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
+  if (range) access.expectWrite({ key: range.prefix, prefix: true });
+  const ofRestore = { ...(restores && { restores }), ...(range && { range }) };
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
-    const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
+    const update = steps ? { value: null, steps, session, ...ofRestore } : { ...command, session };
     // The token is the scope of an idempotency key, so it is named even if this node has no state machine.
     const token = () => command.idempotencyKey === undefined ? access.chargedToken : name ?? undefined;
     const charged = withToken(isCommand(update) ? token() : undefined, request);
