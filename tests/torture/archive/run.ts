@@ -128,7 +128,8 @@ async function recover(): Promise<void> {
 function differences({ path, revision }: typeof backups[number]): string[] {
   using backup = readAs(fileInput(path, "the backup", ""), "paxos", QUIET);
   using point = readIfArchive(archive, `r${revision}`, QUIET)!;
-  assertEquals(point.origin, backup.origin);
+  const { backup_checksum: _, ...origin } = backup.origin;
+  assertEquals(point.origin, origin);
   const [saved, archived] = [backup, point].map((source) =>
     new Map(Array.from(source.items(), (item) => [item.key, JSON.stringify(item)]))
   );
