@@ -13,11 +13,10 @@ import {
 } from "../machine/actions/rows.ts";
 import { parseShared, SHARED_PREFIX, type SharedClaim, underClaim } from "../machine/actions/shared_claims.ts";
 import { parseLayout } from "../machine/deploys/layout.ts";
-import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
 import { timerOf } from "../machine/timers/timer_calls.ts";
 import {
+  addHold,
   ALL_TIMERS,
-  type Hold,
   HOLD_PREFIX,
   KEPT_PREFIX,
   MIGRATION,
@@ -54,6 +53,9 @@ export interface WorkCounts {
 
 export interface RestoredWork extends Items, WorkCounts, Disposable {}
 
+/** Nodes do not report that the cluster time is ahead of their clocks by less than this. */
+const CLOCK_ERROR_MS = 5000;
+
 /** The machine's own rows lie between its header and this key, and its collections follow. */
 export const END_OF_OWN_ROWS = endOfPrefix(`${MACHINE_PREFIX}.`);
 
@@ -64,13 +66,14 @@ export function isWorkKey(key: string): boolean {
 /** Returns the items with their work held, and with a wrong clock corrected. */
 export function restoredWork(source: Items, options: WorkOptions): RestoredWork {
   const { now } = options;
+  const dueBy = now + CLOCK_ERROR_MS;
   const clock = observeClock(source, options);
   // If the two clocks disagree, nothing shows how far the old cluster has got.
   const holds = options.holds === "due" && clock.leadMs > 0 ? "all" : options.holds;
   const isToHold = (mayHaveRun: boolean): boolean => holds === "all" || (holds === "due" && mayHaveRun);
   const actions = new Map<string, ActionCounts>();
   const timers = new Map<string, number>();
-  const marks = new Map<string, Hold>();
+  const marks = new Set<string>();
   // A new time gives a row another place in the order of keys.
   const sorted = new Spool<readonly [key: string, value: string, rest?: Omit<Item, "key" | "value">]>();
   const set = (key: string, value: string): void => sorted.add([key, value]);
@@ -79,7 +82,7 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
   let salt: string | null | undefined;
 
   function addRestoredAction(action: Action): void {
-    const held = action.held || isToHold(hasBegun(action) || action.at <= now) || undefined;
+    const held = action.held || isToHold(hasBegun(action) || action.at <= dueBy) || undefined;
     addAction({ set }, { ...clock.correctAction(action), held });
     if (!held && action.state === "failed") return;
     const [name] = action.call;
@@ -91,10 +94,8 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
     const hasFailed = prefix !== TIMER_PREFIX;
     const newId = clock.correctTimer(id, hasFailed);
     set(prefix + newId, value);
-    const added = isToHold(hasFailed || timeOf(id) <= now) ? "once" : undefined;
-    const hold = holds === "all" && isRecurrenceKey(key) ? "every run" : marks.get(id) ?? added;
-    if (hold === undefined) return;
-    set(HOLD_PREFIX + newId, hold);
+    if (!marks.has(id) && !isToHold(hasFailed || timeOf(id) <= dueBy)) return;
+    addHold({ set }, newId);
     const name = String(timerOf([key, value], now).call[0]);
     timers.set(name, (timers.get(name) ?? 0) + 1);
   }
@@ -108,14 +109,14 @@ export function restoredWork(source: Items, options: WorkOptions): RestoredWork 
     // Queue rows, shared claims and marks are dropped, because each action and timer gets the rows for its state.
     if (action !== null) addRestoredAction(action);
     else if (timer !== null) addRestoredTimer(item, ...timer);
-    else if (key.startsWith(HOLD_PREFIX)) marks.set(key.slice(HOLD_PREFIX.length), value as Hold);
+    else if (key.startsWith(HOLD_PREFIX)) marks.add(key.slice(HOLD_PREFIX.length));
     else if (key === SALT_KEY) salt = value;
     else if (key.startsWith(RECURRING_PREFIX) || key.startsWith(RESULT_PREFIX)) {
       set(key, clock.correctTimer(value, false));
     } else if (!key.startsWith(QUEUE_PREFIX) && !key.startsWith(SHARED_PREFIX)) sorted.add([key, value, rest]);
   }
   if (salt && options.salt !== null) set(SALT_KEY, salt);
-  if (migrates && (isToHold(true) || marks.has(MIGRATION))) set(HOLD_PREFIX + MIGRATION, "once");
+  if (migrates && (isToHold(true) || marks.has(MIGRATION))) addHold({ set }, MIGRATION);
 
   function* items(): Generator<Item, void> {
     for (const item of source.items()) {

@@ -2,7 +2,7 @@
 // a replica schedules the next run from the store alone, whatever its own build declares.
 import { endOfPrefix } from "../../common/key_order.ts";
 import type { Keys, Periods } from "../program.ts";
-import { type Hold, HOLD_PREFIX, holdOf, paddedTime, RECURRING_PREFIX, removeHold, timeOf } from "./timer_rows.ts";
+import { addHold, isHeldTimer, paddedTime, RECURRING_PREFIX, removeHold, timeOf } from "./timer_rows.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import type { MaintenanceCall } from "../../store/operations.ts";
 import { maintenanceCall } from "../run/maintenance_updates.ts";
@@ -29,25 +29,24 @@ export function periodOf(id: string): number | null {
 }
 
 /**
- * Deletes a timer, and leaves its mark. If its command recurs, schedules the next run. That gets the mark too unless
- * this run has taken effect, because it will then do this run's work.
+ * Deletes a timer, and leaves its mark. If its command recurs, schedules the next run. That gets the mark too, because the
+ * command may repeat a backlog over several runs.
  */
-export function endTimer(keys: Keys, key: string, now: number, takesEffect = false): void {
+export function endTimer(keys: Keys, key: string, now: number): void {
   keys.set(key, null);
   const id = key.slice(TIMER_PREFIX.length);
   const recurrence = recurrenceOf(keys, id);
   if (recurrence === null) return;
   const [name, everyMs] = recurrence;
-  const hold = holdOf(keys, id);
   const at = nextMultiple(everyMs, Math.max(now, timeOf(id)));
-  schedule(keys, name, everyMs, at, takesEffect && hold === "once" ? null : hold);
+  schedule(keys, name, everyMs, at, isHeldTimer(keys, id));
 }
 
 /** Makes the stored recurrences match the declared ones. Writes nothing if they do. */
 export function setRecurrences(keys: Keys, periods: Periods, now: number): void {
   const unscheduled = new Map(periods);
   const overdue = new Map<string, number>();
-  const holds = new Map<string, Hold | null>();
+  const held = new Set<string>();
   for (const [key, id] of keys.scan(RECURRING_PREFIX, endOfPrefix(RECURRING_PREFIX))) {
     const name = key.slice(RECURRING_PREFIX.length);
     const hasTimer = keys.get(TIMER_PREFIX + id) !== null;
@@ -57,10 +56,10 @@ export function setRecurrences(keys: Keys, periods: Periods, now: number): void 
     if (hasTimer && timeOf(id) <= now) overdue.set(name, timeOf(id));
     keys.set(key, null);
     keys.set(TIMER_PREFIX + id, null);
-    holds.set(name, removeHold(keys, id));
+    if (removeHold(keys, id)) held.add(name);
   }
   for (const [name, everyMs] of unscheduled) {
-    schedule(keys, name, everyMs, overdue.get(name) ?? nextMultiple(everyMs, now), holds.get(name) ?? null);
+    schedule(keys, name, everyMs, overdue.get(name) ?? nextMultiple(everyMs, now), held.has(name));
   }
 }
 
@@ -68,11 +67,11 @@ export function nextMultiple(everyMs: number, after: number): number {
   return (Math.floor(after / everyMs) + 1) * everyMs;
 }
 
-function schedule(keys: Keys, name: string, everyMs: number, at: number, hold: Hold | null): void {
+function schedule(keys: Keys, name: string, everyMs: number, at: number, isHeld: boolean): void {
   const id = `${paddedTime(at)}-every-${everyMs}-${name}`;
   keys.set(TIMER_PREFIX + id, JSON.stringify([name]));
   keys.set(RECURRING_PREFIX + name, id);
-  if (hold !== null) keys.set(HOLD_PREFIX + id, hold);
+  if (isHeld) addHold(keys, id);
 }
 
 /** Returns the call that makes the stored recurrences match the declared ones; `null` if they do. */

@@ -7,7 +7,7 @@ import { endTimer, recurrenceOf } from "./recurrences.ts";
 import {
   ALL_TIMERS,
   DROPPED_KEY,
-  holdOf,
+  isHeldTimer,
   KEPT_PREFIX,
   MIGRATION,
   pageOf,
@@ -124,7 +124,7 @@ export function retryTimers(keys: Keys, argument: unknown, now: number, program:
         if (reason === null) retried++;
         else if (skipped.length < MAX_SKIPPED) skipped.push({ id: action.id, reason });
       }
-    } else if (releases) retried += Number(removeHold(keys, timer.id) !== null);
+    } else if (releases) retried += Number(removeHold(keys, timer.id));
     else if (!timer.action && (timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)))) {
       deleteFailure(keys, timer);
       const sameCall = JSON.stringify([timer.call[0], ...timer.call.slice(1)]);
@@ -191,7 +191,7 @@ function select(keys: Keys, options: Options, now: number, limit?: number): Page
   let after: string | undefined;
   for (const row of pageOf(candidates(keys, options, now, limit !== undefined))) {
     const timer = timerOf(row, now, shared);
-    const hasState = state === "all" || timer.state === state || (state === "held" && holdOf(keys, timer.id) !== null);
+    const hasState = state === "all" || timer.state === state || (state === "held" && isHeldTimer(keys, timer.id));
     if (hasState && (name === undefined || timer.call[0] === name)) timers.push(timer);
     after = row[2];
     if (timers.length === limit) break;

@@ -20,16 +20,13 @@ export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
 
 /**
  * Followed by a timer's ID, it marks a timer that a restore has held. The timer runs, but the actions and timers that
- * it schedules are held too. The value is a `Hold`.
+ * it schedules are held too. A recurring command passes it on to its next run.
  */
 export const HOLD_PREFIX = `${MACHINE_PREFIX}.held/`;
 /** Takes the place of a timer's ID in the mark of the migration that follows a restore. */
 export const MIGRATION = "migration";
 /** In a recovered cluster, holds the ID of the original one, so that timers derive the same IDs for their actions. */
 export const SALT_KEY = `${MACHINE_PREFIX}.salt`;
-
-/** Whether a mark ends with its timer, or passes on to the next run of a recurring command. */
-export type Hold = "once" | "every run";
 
 export const TIME_DIGITS = 15;
 const RESULT_MARK = "-result-";
@@ -41,15 +38,19 @@ export function timeOf(id: string): number {
   return Number(id.slice(0, TIME_DIGITS)) || 0;
 }
 
-export function holdOf(keys: Keys, id: string): Hold | null {
-  return keys.peek(HOLD_PREFIX + id) as Hold | null;
+export function isHeldTimer(keys: Keys, id: string): boolean {
+  return keys.peek(HOLD_PREFIX + id) !== null;
 }
 
-/** Removes the mark of a timer, and returns it. */
-export function removeHold(keys: Keys, id: string): Hold | null {
-  const hold = holdOf(keys, id);
-  if (hold !== null) keys.set(HOLD_PREFIX + id, null);
-  return hold;
+export function addHold(keys: Pick<Keys, "set">, id: string): void {
+  keys.set(HOLD_PREFIX + id, "held");
+}
+
+/** Removes the mark of a timer, and returns whether it had one. */
+export function removeHold(keys: Keys, id: string): boolean {
+  const isHeld = isHeldTimer(keys, id);
+  if (isHeld) keys.set(HOLD_PREFIX + id, null);
+  return isHeld;
 }
 
 export function paddedTime(at: number): string {

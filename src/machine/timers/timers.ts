@@ -1,4 +1,4 @@
-import { HOLD_PREFIX, paddedTime, removeHold, SALT_KEY, TIME_DIGITS, withVersion } from "./timer_rows.ts";
+import { addHold, paddedTime, removeHold, SALT_KEY, TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import type { DeployRecord, Keys } from "../program.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
@@ -75,7 +75,7 @@ export function timersOf(
         // A restored timer may come from a cluster that has used this instance number too.
         if (keys.get(TIMER_PREFIX + id) !== null) continue;
         // The mark comes first, because the command may catch an error of the second write.
-        if (isHeld) keys.set(HOLD_PREFIX + id, "once");
+        if (isHeld) addHold(keys, id);
         keys.set(TIMER_PREFIX + id, value);
         return id;
       }

@@ -178,7 +178,7 @@ Deno.test("a recovered cluster derives the IDs of the original one", () => {
   }
 });
 
-Deno.test("a rollback holds the overdue run of a recurring command, or the first that does not fail", () => {
+Deno.test("a rollback holds every run of an overdue recurring command until it is released", () => {
   for (const isBroken of [false, true]) {
     const site = new Site(sweeping(5000));
     site.work(1000);
@@ -187,8 +187,11 @@ Deno.test("a rollback holds the overdue run of a recurring command, or the first
     site.work(6000);
     site.restore(backup);
     site.do("setBroken", false);
-    assert(site.work(11_000).length > 0);
-    assertEquals(site.listed({ state: "held", kind: "action" }).length, 1);
+    assertEquals(site.work(11_000), []);
+    assert(site.listed({ state: "held", kind: "action" }).length > 1);
+    site.do(".timers.cancel", { state: "held" });
+    site.release();
+    assert(site.work(6000).length > 0);
   }
 });
 

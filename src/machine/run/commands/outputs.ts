@@ -24,9 +24,9 @@ export function runCommand(program: Program, keys: Workspace, given: SingleCall,
   const builtIn = builtInOf(call);
   if (given.kind === "timer") {
     const id = given.key.slice(TIMER_PREFIX.length);
-    endTimer(keys, given.key, place.now, true);
+    endTimer(keys, given.key, place.now);
     endRecording(keys, id);
-    if (removeHold(keys, id) !== null) place = { ...place, isHeld: true };
+    if (removeHold(keys, id)) place = { ...place, isHeld: true };
   }
   const run = (text: string): string | undefined =>
     program.command(keys, text === given.text ? given : { ...given, text }, place);
