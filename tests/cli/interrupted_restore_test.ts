@@ -7,7 +7,7 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import { EVEN_IF_CLOSED } from "../../src/protocol/requests.ts";
 import { SEMAPHORE_FLAGS } from "../../src/store/rows/row.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
 import type { Servers } from "../support/servers.ts";
@@ -199,7 +199,7 @@ systemTest("nobody is served the keys of an interrupted restore until it is repe
   });
 });
 
-systemTest("only a restore that covers an unfinished one, or kv reopen, opens its keys", async (t) => {
+longTest("only a restore that covers an unfinished one, or kv reopen, opens its keys", async (t) => {
   await using cluster = await start(undefined, undefined, 2);
   const { client, client: { kv }, servers } = cluster;
   const run = (code: number, line: string, input: Values = {}) =>
@@ -262,7 +262,7 @@ systemTest("a restore undoes a write that came between its comparison and the cl
   assertEquals(await daysAt(client), ["Monday"]);
 });
 
-systemTest("a machine stays closed with the other keys, also at a node that has missed the restore", async () => {
+longTest("a machine stays closed with the other keys, also at a node that has missed the restore", async () => {
   const Notes = machine({
     name: "notes",
     collections: { notes: collection<string, string>() },

@@ -2,7 +2,7 @@
 //
 //   deno task fault restore [--megabytes N] [--kills N] [--master]
 //
-// Each round goes back to the other of two files, is killed further on than the last, and is then repeated.
+// Tuesday's keys are replaced with Monday's. Each repeat is killed further on than the last, and then one may finish.
 import { parseArgs } from "node:util";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { EVEN_IF_CLOSED } from "../../src/protocol/requests.ts";
@@ -21,7 +21,8 @@ const given = optionsOf("tests/torture/restore.ts", () => parseArgs({ args: Deno
 const kills = Number(given.kills);
 
 const VALUE_BYTES = 4000;
-const DAYS = ["Monday", "Tuesday"] as const;
+const OLD = "Tuesday";
+const RESTORED = "Monday";
 const NAMES = ["A", "B", "C"];
 const keys = Array.from(
   { length: Number(given.megabytes) * 1e6 / VALUE_BYTES },
@@ -88,16 +89,14 @@ function readersAt(node: string): Record<string, () => Promise<(string | null)[]
 
 const stop = new AbortController();
 const counts = { served: 0, refused: 0, watched: 0 };
-let round = 0;
 
 async function keepReading(node: string): Promise<void> {
   while (!stop.signal.aborted) {
     for (const [name, read] of Object.entries(readersAt(node))) {
-      const began = round;
       const [first, last] = (await read()).map((value) => value?.trim());
       counts[first && last ? "served" : "refused"]++;
       // A restore may finish between two reads, so only the other order shows a mixture.
-      const isMixture = began === round && first === DAYS[round % 2] && last === DAYS[(round + 1) % 2];
+      const isMixture = first === RESTORED && last === OLD;
       assert(!isMixture, `${name} at node ${node} has returned ${first} and then ${last}`);
     }
     assertEquals((await kv.put(`other/${node}`, "x", { node, timeoutMs: 60_000 })).outcome, "chosen");
@@ -118,44 +117,42 @@ async function dayAt(key: string): Promise<string | undefined> {
 }
 
 async function killAndRepeat(): Promise<void> {
-  let interrupted = 0;
-  for (round = 1; round <= kills; round++) {
-    const day = DAYS[round % 2]!;
-    const key = keys[Math.floor(keys.length * (round - 1) / kills)]!;
-    const process = new PaxosProcess(["restore", ...restoreOf(day), "--config", cluster.configFile]);
+  for (let kill = 0; kill < kills; kill++) {
+    const key = keys[Math.floor(keys.length * kill / kills)]!;
+    const process = new PaxosProcess(["restore", ...restoreOf(RESTORED), "--config", cluster.configFile]);
     try {
-      await until(`the restore reaches ${key}`, async () => await dayAt(key) === day, { timeoutMs: 600_000 });
+      // A repeat may find the key written, so wait until it has taken over.
+      await process.line(/in batches/);
+      await until(`the restore reaches ${key}`, async () => await dayAt(key) === RESTORED);
     } finally {
       await process.kill();
     }
-    await sleep(1000);
-    const isClosed = await dayAt(ENDS[1]!) !== day;
-    if (isClosed) {
-      interrupted++;
-      const { code, stdout } = await cluster.paxos("status");
-      assert(code === 1 && stdout.includes("was interrupted"), stdout);
+    const { code, stdout } = await cluster.paxos("status");
+    if (await dayAt(ENDS[1]!) === RESTORED) {
+      assert(kill > 0, "the restore has finished before the first kill: raise --megabytes");
+      log("the restore has written its last key before the kill");
+      break;
     }
-    const took = await restore(day);
-    let count = 0;
-    for await (const page of kv.pages("app/", { timeoutMs: 60_000 })) {
-      assert(page.outcome === "value");
-      count += page.entries.filter(({ text }) => text?.trim() === day).length;
-    }
-    assertEquals(count, keys.length);
-    // A local read at a node that lags would look like one of the next round.
-    for (const node of NAMES) await until("the node catches up", async () => await ask(node, `/values/${key}`));
-    log(`killed ${isClosed ? `at ${key}` : "too late"}; the repeat took ${took}`);
+    assert(code === 1 && stdout.includes("was interrupted"), stdout);
+    log(`killed after ${key}`);
   }
-  assert(interrupted > 0, "no kill has interrupted a restore: raise --megabytes");
+  log(`the last repeat took ${await restore(RESTORED)}`);
+  let count = 0;
+  for await (const page of kv.pages("app/", { timeoutMs: 60_000 })) {
+    assert(page.outcome === "value");
+    count += page.entries.filter(({ text }) => text?.trim() === RESTORED).length;
+  }
+  assertEquals(count, keys.length);
+  await until("each watcher has both states", () => counts.watched >= 2 * NAMES.length);
 }
 
-for (const day of DAYS) {
+for (const day of [OLD, RESTORED]) {
   const values = Object.fromEntries(keys.map((key) => [key, day.padEnd(VALUE_BYTES)]));
   Deno.writeTextFileSync(`${directory}/${day}.json`, JSON.stringify(values));
 }
 await cluster.start();
 await cluster.founded();
-log(`the first restore of ${keys.length} keys took ${await restore(DAYS[0])}`);
+log(`the first restore of ${keys.length} keys took ${await restore(OLD)}`);
 await Promise.all([
   killAndRepeat().finally(() => stop.abort()),
   ...NAMES.flatMap((node) => [keepReading(node), keepWatching(node)]),
