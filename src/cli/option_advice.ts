@@ -106,7 +106,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--node": [
     [/^(create|doctor|explain|secret)$/, "it asks all nodes; to see one, use `paxos status NODE`"],
     [/^(kv history|kv rollback)$/, "it finds the node with the longest history, so leave the option out"],
-    [/^(restore|kv import|elect|bench)$/, "it uses any node that answers, so leave the option out"],
+    [/^(restore|kv import|kv reopen|elect|bench)$/, "it uses any node that answers, so leave the option out"],
     [/^(demo|check)$/, "--nodes sets the number of nodes, and `paxos sim --node FILE.ts` tests your own class"],
     [/^init$/, "write each node as NAME=HOST"],
     [/^lab$/, "to watch running nodes, use --attach"],
@@ -117,6 +117,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     [/^(propose|kv put)$/, "read the value first, and write with --expect VALUE to replace only that one"],
     [/^kv txn$/, 'a transaction with only "check" steps tests the conditions, and changes no key'],
     [/^kv rollback$/, "`paxos kv get KEY --revision N` prints the value that it would write"],
+    [/^kv reopen$/, "`paxos status` names the prefixes that are closed"],
     [/^lease (revoke|renew)$/, "`paxos lease show ID` lists the keys of the lease"],
     [/^(remove|secret)$/, "it refuses an unsafe change unless you add --force, and `paxos status` shows the nodes"],
     [/^create$/, "it changes nothing unless all nodes are empty, which `paxos status` shows"],

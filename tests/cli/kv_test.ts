@@ -59,6 +59,7 @@ systemTest("kv refuses bad arguments before it contacts a node", async () => {
     "export",
     "history",
     "rollback",
+    "reopen",
   ]);
 });
 

@@ -109,7 +109,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     restore: [
       await ask("restore", `${steps}.backup`, "--dry-run"),
       Object.assign(new LoadReport({} as never, true, false, () => {}, () => {}), {
-        actions: [{ name: "mail", runnable: 1, held: 0 }],
+        work: { actions: [{ name: "mail", runnable: 1, held: 0 }], timers: [["remind", 1]] },
       }).toJson(),
     ],
     remove: await ask("remove", "Z"),

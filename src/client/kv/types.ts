@@ -2,7 +2,6 @@
 import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../store/steps.ts";
 import type { CallOptions } from "../api/options.ts";
 import type { GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
-import type { ClosedRange } from "../../store/operations.ts";
 
 /** A key with its value and metadata. */
 export interface KvEntry extends Omit<KeyValue, "value" | "binary"> {
@@ -43,7 +42,7 @@ export interface KvPage extends KvListing {
   /** Whether keys remain. To continue, pass the last key as `after`. */
   readonly more: boolean;
   /** @internal See `ListedResult.closed`. */
-  readonly closed?: readonly ClosedRange[];
+  readonly closed?: readonly (readonly [prefix: string, id: string])[];
 }
 
 /** The result of `leases`. */
