@@ -128,13 +128,15 @@ longTest(
   },
 );
 
-systemTest("restore warns when it cannot move the instance number forward", async () => {
+systemTest("restore refuses if it cannot move the instance number forward, unless it is forced", async () => {
   await using servers = new Servers();
   await bootstrap(servers);
   const file = `${servers.directory}/values.json`;
   Deno.writeTextFileSync(file, JSON.stringify({ instance: 2 ** 41, values: { k: "v" } }));
-  const { code, noted } = await paxos(["restore", file, "--timeout", "20", ...configure(servers)]);
-  assertEquals(code, 0);
+  const restore = (...flags: string[]) => paxos(["restore", file, "--timeout", "20", ...flags, ...configure(servers)]);
+  assertEquals((await restore()).code, 1);
+  const { code, printed, noted } = await restore("--force");
+  assertEquals([code, printed[0]], [0, "created k"]);
   assertStringIncludes(noted.join(), "warning: fencing tokens and ETags may repeat");
 });
 

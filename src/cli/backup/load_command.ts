@@ -3,7 +3,7 @@ import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../backup/load.ts";
 import { MachineRestore } from "../../backup/machine_restore.ts";
 import { type Plan, planWrites, WRITES } from "../../backup/plan.ts";
-import { ReadError } from "../../backup/store_contents.ts";
+import { ReadError, refuseUnlessForced } from "../../backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { type Answer, answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import { counted } from "../../system/platform/counted.ts";
@@ -23,7 +23,8 @@ import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 import { RestoreRange } from "../../backup/closed_range.ts";
 
 export const LOAD_OPTIONS = {
-  force: "go on despite doubtful deletions, items that do not fit the state machine, or nodes that seem too small",
+  force:
+    "go on despite doubtful deletions, items that do not fit the state machine, nodes that seem too small, or fencing tokens that may repeat",
   overwrite: "also replace values that are different in the cluster",
   ...HOLD_ACTIONS,
   "dry-run": "list the changes, and write nothing",
@@ -119,9 +120,16 @@ export class LoadCommand implements ReadOptions, Disposable {
           // An import has no instance, but a machine's items may hold IDs of its commands, so the instance number must
           // advance for them too.
           const { instance = machine.isClosed ? 0 : undefined, cluster_id: clusterId } = origin;
-          const isPast = (machine.isClosed || wording.verb === "restored") &&
-            await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs);
-          if (machine.isClosed && !isPast) return refuse("the IDs of the state machine's commands could repeat");
+          const cause = machine.isClosed || wording.verb === "restored"
+            ? await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs)
+            : null;
+          if (cause !== null) {
+            if (machine.isClosed) {
+              return refuse(`the IDs of the state machine's commands could repeat, because ${cause}`);
+            }
+            const problem = `fencing tokens and ETags may repeat those of the old cluster, because ${cause}`;
+            refuseUnlessForced(problem, "Correct that, or add --force if no client has kept any", onForced);
+          }
           if (closes) {
             warn(
               `writing ${counted(writes, "key")} in batches. Until that is finished, the nodes refuse the keys that ` +

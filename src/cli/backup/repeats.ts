@@ -4,39 +4,32 @@ import type { PaxosClient } from "../../client/client.ts";
 import { commandLine } from "../../client/diagnosis/findings.ts";
 import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import { clockInstance, instanceAfterRecovery } from "../../protocol/instance_numbers.ts";
-import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withProgramName } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /**
- * Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat
- * and returns false.
+ * Moves a cluster's instance number beyond that of the cluster that a backup came from, and returns `null`, or else why
+ * it could not.
  */
 export async function advancePastBackup(
   client: PaxosClient,
   { instance, clusterId }: { readonly instance?: number | undefined; readonly clusterId?: string | undefined },
   terminal: Terminal,
   timeoutMs: number,
-): Promise<boolean> {
+): Promise<string | null> {
   // A plain JSON object is an import: it does not replace a cluster.
-  if (instance === undefined) return true;
+  if (instance === undefined) return null;
   if (clusterId !== undefined) {
     const reports = await askNodes(client, { timeoutMs: Math.min(timeoutMs, 1000), reach: false });
     const ids = answersOf(reports).map((answer) => "clusterId" in answer ? answer.clusterId : null);
-    if (ids.length > 0 && ids.every((id) => id === clusterId)) return true;
+    if (ids.length > 0 && ids.every((id) => id === clusterId)) return null;
   }
   const nowMs = Date.now();
   const target = instanceAfterRecovery(instance, nowMs);
   const outcome = await client.advance(target, { timeoutMs });
-  if (outcome.outcome === "chosen") {
-    warnIfAheadOfClock(target, nowMs, 'raise "instance" in the backup to the highest token', terminal);
-    return true;
-  }
-  terminal.note(escapeForTerminal(
-    `warning: fencing tokens and ETags may repeat those of the old cluster, because the instance number was not moved forward: ` +
-      `${outcome.reason}. Repeat the restore when that is fixed, before clients return`,
-  ));
-  return false;
+  if (outcome.outcome !== "chosen") return `the instance number was not moved forward: ${outcome.reason}`;
+  warnIfAheadOfClock(target, nowMs, 'raise "instance" in the backup to the highest token', terminal);
+  return null;
 }
 
 /**
