@@ -24,12 +24,14 @@ export function layoutOf(source: Pick<Items, "items">): string | undefined {
 
 /**
  * Returns the items with this record, but without its builds. Nodes then treat their build as a new one, which runs
- * no calls while the items have misfits that the record does not count.
+ * no calls while the items have misfits that the record does not count. Without a record, all misfits but unknown
+ * fields stop it.
  */
-export function withoutBuilds(source: Items, record: BuildRecord): Items {
+export function withoutBuilds(source: Items, record: BuildRecord | undefined): Items {
   const stored = layoutOf(source);
   const layout = parseLayout(stored);
-  const value = formatLayout({ ...layout, deploy: { ...layout.deploy, build: { ...record, ids: [] } } });
+  const change = record === undefined ? { mustFit: true } : { build: { ...record, ids: [] } };
+  const value = formatLayout({ ...layout, deploy: { ...layout.deploy, ...change } });
   function* items(): Generator<Item, void> {
     let isDue = true;
     for (const item of source.items()) {

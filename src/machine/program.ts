@@ -145,6 +145,8 @@ export interface BuildRecord {
 /** What past deploys have recorded in the layout row. Any part may be absent. */
 export interface DeployRecord {
   readonly build?: BuildRecord;
+  /** Set while items from a backup without a `build` wait for one that fits them. That build may not be theirs. */
+  readonly mustFit?: boolean | undefined;
   /** For each version, a hash of the IDs of the steps with which it has taken effect. */
   readonly applied?: Readonly<Record<number, number>>;
   /** `CallHistory.oldest` of the build that made the last version switch. */

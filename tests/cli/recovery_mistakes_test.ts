@@ -7,7 +7,7 @@ import { keepState } from "../../src/system/storage/kept_state.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { REAL_HOST } from "../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
-import { longTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
@@ -164,11 +164,10 @@ longTest("a removed node says how to make it a member again, each time it starts
   assert(logged(servers, "C", "start it with --join"));
 });
 
-longTest("recover records a valid cluster ID as the predecessor, with instance 0 for a partial backup", async () => {
+longTest("recover records a valid cluster ID as the predecessor", async () => {
   const headers = [
     [{ cluster_id: "x".repeat(100) }, undefined],
     [{ cluster_id: "abc" }, [["abc", 7]]],
-    [{ cluster_id: "abc", prefix: "k" }, [["abc", 0]]],
   ] as const;
   for (const [header, expected] of headers) {
     await using servers = new Servers();
@@ -177,6 +176,15 @@ longTest("recover records a valid cluster ID as the predecessor, with instance 0
     assertEquals((await paxos(["recover", "A", "--from", file, ...configure(servers)])).code, 0);
     assertEquals(readState(servers.stateFile("A"))!.state.predecessors, expected);
   }
+});
+
+systemTest("recover refuses the export of a prefix", async () => {
+  await using servers = new Servers();
+  const file = `${servers.directory}/values.json`;
+  Deno.writeTextFileSync(file, JSON.stringify({ cluster: "test", prefix: "k", instance: 7, values: { k: "v" } }));
+  const { code, noted } = await paxos(["recover", "A", "--from", file, ...configure(servers)]);
+  assertEquals(code, 2);
+  assertStringIncludes(noted.join(), "only the keys that begin with k");
 });
 
 longTest("state on a tmpfs is a notice in the log, status and doctor, and changes no exit code", async () => {

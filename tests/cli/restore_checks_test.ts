@@ -137,15 +137,26 @@ systemTest("after a forced restore or a recovery, no call computes with a misfit
       assertStringIncludes(await cluster.restore(1, file, ...REPLACE, "--force"), "the items are written");
       await repair(cluster);
     });
+    await t.step(`recover from a backup that records ${title}`, async () => {
+      await using recovered = await start(Strict, file, 2);
+      await repair(recovered);
+    });
   }
-  await t.step("recover", async () => {
-    await using recovered = await start(Strict, own, 2);
-    await repair(recovered);
-  });
 });
 
 systemTest("restore takes the misfits that the backup's record counts, and no more", async () => {
-  await using cluster = await startServing(Strict, backupOf({ a: { email: "a@x" } }));
+  await using cluster = await startServing(Strict);
+  // Like the state of 0.9, these rows have no record, so the build adopts their misfit.
+  const steps = [
+    { op: "set", key: "_machine/accounts/a", value: '{"email":"a@x"}' },
+    { op: "delete", key: "_machine/.layout" },
+  ] as const;
+  const restorer = cluster.restorer();
+  restorer.check((await cluster.client.status("A"))!.machine!, { key: "_machine/", value: headerOf(1)["_machine/"] });
+  await restorer.close();
+  await restorer.txn(steps);
+  await restorer.open();
+  assertEquals(await cluster.client.connect(Strict).ask("taxes"), "EUR undefined");
   const { node } = cluster.servers.running.get("A")!;
   await cluster.servers.until("it is recorded", () => node.state.dataVersion!.isOwn);
   const own = await cluster.backup();

@@ -18,10 +18,15 @@ import { REFUSALS } from "../../store/refusals.ts";
  */
 export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
   const { instance: instanceNumber = 0, quota: oldQuota, prefix, cluster_id: id = "" } = backup.origin;
-  if (prefix) warn(`warning: ${backup.source} has only the keys that begin with ${prefix}`);
   const refuse = (problem: string | null | undefined) => {
     if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
   };
+  if (prefix) {
+    refuse(
+      `it has only the keys that begin with ${prefix}, so the new cluster would lack all others. Use a backup, or ` +
+        'if you need no other keys, delete its lines with "prefix" and "backup_checksum"',
+    );
+  }
   const header = firstMachineItem(backup);
   refuse(headerProblem(backup.origin, header));
   const runs = machineOf(header);
@@ -31,9 +36,8 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
       `warning: the new cluster runs no state machine, unless you add "backup_machine": "${runs.name}" to the backup`,
     );
   }
-  // Check the ID, because the file can be edited and peers would drop heartbeats with a malformed one. A backup of a
-  // prefix gets instance 0, because it is not a complete copy of any instance.
-  const predecessors = /^\w{1,32}$/.test(id) ? [[id, prefix ? 0 : instanceNumber] as const] : [];
+  // Check the ID, because the file can be edited and peers would drop heartbeats with a malformed one.
+  const predecessors = /^\w{1,32}$/.test(id) ? [[id, instanceNumber] as const] : [];
   const origin = { instanceNumber, predecessors };
   const source = machine ? withoutIndexRows(backup) : backup;
   const segments = () => segmentsOf(source.items(), writtenAt);

@@ -135,9 +135,10 @@ function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, s
   using owned = new DisposableStack();
   const { source, origin } = owned.use(backup);
   const work = origin.backup_machine ? owned.use(recoveredWork(backup, origin.cluster_id, search)) : undefined;
-  // The items of an edited backup may not fit the build that it records, so the nodes must check them first.
-  const record = backup.isIntact ? undefined : parseLayout(layoutOf(backup)).deploy?.build;
-  const contents = work ? { ...work, ...(record && withoutBuilds(work, record)), source, origin } : backup;
+  const record = parseLayout(layoutOf(backup)).deploy?.build;
+  // Unless a recorded build has served these very items, the nodes must check them first.
+  const wasServed = backup.isIntact && record !== undefined;
+  const contents = work ? { ...work, ...(!wasServed && withoutBuilds(work, record)), source, origin } : backup;
   const survivor = survivorOfBackup(contents, writtenAt(origin.instance ?? 0), search);
   const kept = owned.move();
   return { path: source, ...survivor, work, [Symbol.dispose]: () => kept.dispose() };

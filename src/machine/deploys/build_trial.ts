@@ -23,6 +23,10 @@ export class BuildTrial {
     return this.node.state.dataVersion.layout.deploy?.build;
   }
 
+  get #mustFit(): boolean {
+    return this.node.state.dataVersion.layout.deploy?.mustFit === true;
+  }
+
   /** Whether the build could take over, and has not. Data that it cannot use, as in a restore, proves nothing. */
   get isPending(): boolean {
     return dueWork(this.node.state.dataVersion) === "switch";
@@ -30,7 +34,7 @@ export class BuildTrial {
 
   /** Whether the node must not even claim to be ready for calls. Data without a record is served meanwhile. */
   get holdsCalls(): boolean {
-    return (this.#record !== undefined || this.objection !== null) && this.isUndecided;
+    return (this.#record !== undefined || this.#mustFit || this.objection !== null) && this.isUndecided;
   }
 
   /** Whether the build is pending, and not known to fit the data. */
@@ -52,7 +56,10 @@ export class BuildTrial {
     return misfitsIn(this.node.state.indexes.tasks);
   }
 
-  /** With no record, the first build makes its misfits the old ones, except those that its own conversion leaves. */
+  /**
+   * With no record, the first build makes its misfits the old ones, except those that its own conversion leaves, and
+   * those of a backup.
+   */
   get objection(): Objection | null {
     const { options, state } = this.node;
     const record = this.#record;
@@ -63,7 +70,9 @@ export class BuildTrial {
     const [lost] = isSuspect ? lostCollections(state) : [];
     if (lost !== undefined) return objectionToLoss(lost);
     const isNewer = state.dataVersion.blocker?.kind === "newer";
-    return this.misfits.find(({ isConverted }) => isNewer && isConverted) ?? null;
+    const isNew = ({ isConverted, isUnknownField }: Misfits): boolean =>
+      (isNewer && isConverted) || (this.#mustFit && !isUnknownField);
+    return this.misfits.find(isNew) ?? null;
   }
 
   get #reachesQuorum(): boolean {

@@ -92,9 +92,12 @@ function readVersion(
   return { version, layout, layoutRow, isEmpty, isRestoring, isUnrecorded, isOwn, blocker };
 }
 
-/** Until the first build has entered the record, any may run calls, unless those would convert what they read. */
+/**
+ * Until the first build has entered the record, any may run calls, unless those would convert what they read, or the
+ * items come from a backup.
+ */
 export function mayRunCalls({ deploy, steps }: Layout, id: number): boolean {
-  return deploy?.build === undefined ? steps.length === 0 : isRecorded(deploy.build, id);
+  return deploy?.build === undefined ? steps.length === 0 && !deploy?.mustFit : isRecorded(deploy.build, id);
 }
 
 /** Returns what a build has to do next. With a switch, it takes over, which needs the consent of a majority. */

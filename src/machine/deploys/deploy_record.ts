@@ -59,7 +59,7 @@ export function takeOver(
   program: Program,
   place: CommandPlace,
 ): void {
-  amend(keys, { build });
+  amend(keys, { build, mustFit: undefined });
   // A fix for a halted migration takes over without a page, so that it serves even if the page fails again.
   if (versionIn(keys.peek(MACHINE_PREFIX)) !== version) migrate(keys, version, now, program, place);
 }

@@ -72,7 +72,8 @@ systemTest("each point of the recorded archive converts to the expected items", 
   Deno.copyFileSync(pathOf("archive_1/archive.db"), path);
   for (const [at, items] of Object.entries(expectedOf<object>("archive_1/archive"))) {
     using source = sourceOf([path], { at });
-    assertEquals(recovered(source).rows.map(itemOf), items, at);
+    // The recovery adds a layout, which has the nodes check the items.
+    assertEquals(recovered(source).rows.filter(([key]) => key !== "_machine/.layout").map(itemOf), items, at);
   }
 });
 
@@ -88,7 +89,7 @@ systemTest("a backup of a machine loses its stored indexes", () => {
   Deno.writeTextFileSync(path, JSON.stringify({ backup_machine: "tally", values }));
   using source = sourceOf([path]);
   assertEquals(recovered(source).rows.slice(1).map(itemOf), [
-    ["_machine/.layout", '{"indexes":{"counts.byCount":7},"unfilled":["counts.byCount"],"steps":[],"derived":true}'],
+    ["_machine/.layout", '{"indexes":{},"unfilled":[],"steps":[],"deploy":{"mustFit":true}}'],
     ["_machine/counts/tea", "2"],
   ]);
 });
