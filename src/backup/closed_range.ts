@@ -1,11 +1,14 @@
 // Keeps the keys of a restore closed from its first transaction to its last. See `store/closed_ranges.ts`.
 //
-// The ID of a range is `RANDOM SCOPE MODE`. The scope is a checksum of the source's keys and of the prefix of its
-// deletions, by which a later restore knows that it writes all that an unfinished one may have written.
+// The ID of a range is `RANDOM SCOPE CONTENTS MODE`. The scope is a checksum of the source's keys and of the prefix of
+// its deletions, by which a later restore knows that it writes all that an unfinished one may have written. The
+// contents are a checksum of the items.
 import { crc32 } from "node:zlib";
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client/client.ts";
 import { CHANGES_RANGE } from "../client/calls/writes.ts";
+import { overlapping } from "../store/closed_ranges.ts";
 import type { ClosedRange, RangeChange } from "../store/operations.ts";
+import { REFUSALS } from "../store/refusals.ts";
 import { revisionAt } from "../store/steps.ts";
 import type { Items } from "./item.ts";
 import { type Plan, type PlanOptions, WRITES } from "./plan.ts";
@@ -36,13 +39,23 @@ export class RestoreRange implements AsyncDisposable {
     const { overwrite, deletePrefix, ...call } = options;
     const { first } = await lookUp(client, source.items(), call, deletePrefix);
     let scope = crc32(JSON.stringify([deletePrefix]));
-    for (const { key } of source.items()) scope = crc32(`${key}\n`, scope);
-    const repeated = first.closed.filter(([, id]) => id.split(" ")[1] === String(scope));
-    const replacesAll = ([prefix]: ClosedRange) =>
-      overwrite && deletePrefix !== undefined && prefix.startsWith(deletePrefix);
-    const covered = first.closed.filter((range) => repeated.includes(range) || replacesAll(range));
-    const mode = overwrite || repeated.some(([, id]) => id.endsWith(OVERWRITES)) ? OVERWRITES : "add";
-    return new RestoreRange(client, call, `${crypto.randomUUID().slice(0, 8)} ${scope} ${mode}`, covered, warn);
+    let contents = 0;
+    for (const item of source.items()) {
+      scope = crc32(`${item.key}\n`, scope);
+      contents = crc32(JSON.stringify(item), contents);
+    }
+    const isCovered = ([prefix, id]: ClosedRange): boolean => {
+      const [, itsScope, itsContents] = id.split(" ").map(Number);
+      // Without overwriting, other values would stay beside those that the unfinished restore has written.
+      if (!overwrite) return itsScope === scope && itsContents === contents;
+      return itsScope === scope || (deletePrefix !== undefined && prefix.startsWith(deletePrefix));
+    };
+    const covered = first.closed.filter(isCovered);
+    // The nodes refuse only writes, which a dry run lacks, and so does a source that agrees with the mixture.
+    refuseToEnter(first.closed.filter((range) => !covered.includes(range)), source, deletePrefix);
+    const mode = overwrite || covered.some(([, id]) => id.endsWith(OVERWRITES)) ? OVERWRITES : "add";
+    const id = `${crypto.randomUUID().slice(0, 8)} ${scope} ${contents} ${mode}`;
+    return new RestoreRange(client, call, id, covered, warn);
   }
 
   private constructor(
@@ -104,6 +117,16 @@ export class RestoreRange implements AsyncDisposable {
     if (this.prefix === undefined) return;
     this.warn(`the nodes refuse the keys that begin with ${JSON.stringify(this.prefix)} until a restore has finished`);
   }
+}
+
+/** Throws a `ReadError` if the source or its deletions reach into one of these ranges. */
+function refuseToEnter(ranges: readonly ClosedRange[], source: Items, deletePrefix: string | undefined): void {
+  const [deleted] = deletePrefix === undefined ? [] : overlapping(ranges, deletePrefix);
+  const entered = deleted ??
+    ranges.find(([prefix]) => Iterator.from(source.items()).some(({ key }) => key.startsWith(prefix)));
+  if (entered === undefined) return;
+  const reason = `${REFUSALS.closedRange(entered[0]).text}. A repeat needs the same file, --prefix and --delete`;
+  throw new ReadError({ outcome: "refused", reason });
 }
 
 export function changeRange(client: PaxosClient, change: RangeChange, call: CallOptions): Promise<KvWriteOutcome> {

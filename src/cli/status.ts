@@ -105,7 +105,7 @@ export const status: Command = command({
 /** A status report lacks the instance that chose the value, so this also does a local read on each node. */
 async function toJson(reports: readonly NodeReport[], client: PaxosClient, timeoutMs: number): Promise<string> {
   const nodes = await Promise.all(reports.map(async ({ name, status }) => {
-    const mayBeClosed = status?.value === null && status.troubles.some(({ code }) => code === "restoring");
+    const mayBeClosed = status?.value === null && status.troubles.some(({ code }) => code === "closed_keys");
     const read = status === null || client.isScoped || mayBeClosed
       ? null
       : await client.get({ node: name, local: true, timeoutMs });

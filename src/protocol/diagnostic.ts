@@ -27,6 +27,7 @@ export interface Diagnostic {
   readonly code?:
     | Exclude<DiagnosticKind, "other">
     | "checking_items"
+    | "closed_keys"
     | "diverged"
     | "duplicate_node"
     | "index_building"

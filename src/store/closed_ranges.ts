@@ -77,7 +77,9 @@ function isLock({ rows }: Store, key: string): boolean {
   return lease !== undefined || isLockFlags(flags);
 }
 
-/** The holders of a semaphore of Consul list its folder, and give up if that fails. */
-function isSemaphore({ rows }: Store, prefix: string): boolean {
-  return attributesOf(rows.get(`${prefix.replace(/\/$/, "")}/.lock`)).flags === SEMAPHORE_FLAGS;
+/** The holders of a semaphore of Consul list its folder, and give up if that fails. Data there may be a mixture. */
+function isSemaphore(store: Store, prefix: string): boolean {
+  const { rows } = store;
+  return attributesOf(rows.get(`${prefix.replace(/\/$/, "")}/.lock`)).flags === SEMAPHORE_FLAGS &&
+    Iterator.from(rows.withPrefix(prefix)).every(([key]) => isLock(store, key));
 }

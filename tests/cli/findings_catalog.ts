@@ -392,12 +392,15 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: PROBLEM,
     next: "Stop it, rename that file, and start it again.",
   },
-  restoring: {
-    meaning:
-      "A restore or import is unfinished, so [its keys](backups.md#closed-keys) or the state machine's calls are " +
-      "refused, or those wait for its indexes.",
+  closed_keys: {
+    meaning: "A restore or import in batches is unfinished, so [its keys](backups.md#closed-keys) are refused.",
     fails: PROBLEM,
     next: "Wait, or repeat the command.",
+  },
+  restoring: {
+    meaning: "A restore of the state machine is unfinished, so its calls are refused or wait for its indexes.",
+    fails: PROBLEM,
+    next: "Wait, or run `paxos restore` again.",
   },
   separate_clusters: {
     meaning: "The nodes form several clusters with the same name. A cluster of one node then also fails `/readyz`.",

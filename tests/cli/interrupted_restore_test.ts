@@ -5,8 +5,9 @@ import { Loader } from "../../src/backup/load.ts";
 import { planWrites } from "../../src/backup/plan.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { EVEN_IF_CLOSED } from "../../src/protocol/requests.ts";
+import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { SEMAPHORE_FLAGS } from "../../src/store/rows/row.ts";
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
@@ -138,8 +139,11 @@ systemTest("nobody is served the keys of an interrupted restore until it is repe
 
   await t.step("the nodes report it, and stay ready", async () => {
     for (const line of ["status", "doctor"]) assertMatch(await run(1, line), /was interrupted.*"app\/"/);
-    assertStringIncludes((await http.ask("GET", "/metrics"))[2], 'code="restoring"');
+    assertStringIncludes((await http.ask("GET", "/metrics"))[2], 'code="closed_keys"');
     assertEquals((await http.ask("GET", "/readyz"))[0], 200);
+    const logged: string[] = [];
+    new ClusterLog(servers.running.get("A")!.node, (_, text) => logged.push(text)).check();
+    assertStringIncludes(logged.join(), "so some keys are refused");
   });
 
   await t.step("other keys are served, and none of them is the row of the range", async () => {
@@ -165,6 +169,9 @@ systemTest("nobody is served the keys of an interrupted restore until it is repe
     );
     assertEquals(await daysAt(client, "app/pool"), ["{}"]);
     assertEquals((await kv.delete("app/pool/.lock")).outcome, "chosen");
+    await kv.txn([{ op: "set", key: "app/.lock", value: "{}", flags: SEMAPHORE_FLAGS }]);
+    assertClosed(await kv.list("app/"));
+    assertEquals((await kv.delete("app/.lock")).outcome, "chosen");
     assertEquals((await kv.revoke(lease)).outcome, "chosen");
   });
 
@@ -210,6 +217,10 @@ longTest("only a restore that covers an unfinished one, or kv reopen, opens its 
     assertMatch(await run(1, "restore - --overwrite", { "app/0": "x", "app/6": "x" }), REFUSAL);
     assertMatch(await run(1, "restore - --overwrite --delete --prefix app/0", { "app/0": "x" }), REFUSAL);
     assertMatch(await run(1, "restore - --overwrite", { ...valuesOf("x", "a"), z: "x" }), REFUSAL);
+    // Neither of these would write, and the last would keep the first batch beside its own values.
+    assertMatch(await run(1, "restore -", { "app/0": "Monday".padEnd(300_000) }), REFUSAL);
+    assertMatch(await run(1, "restore - --dry-run", { "app/6": "x" }), REFUSAL);
+    assertMatch(await run(1, "restore -", valuesOf("Tuesday")), REFUSAL);
     await run(0, "restore -", valuesOf("x", "other/"));
     assertClosed(await kv.get("app/0"));
     await run(0, "restore - --overwrite --delete --prefix app/", { "app/0": "Tuesday" });
@@ -262,6 +273,27 @@ systemTest("a restore undoes a write that came between its comparison and the cl
   assertEquals(await daysAt(client), ["Monday"]);
 });
 
+systemTest("beside closed keys, a machine is restored at once, and its instance does not read them", async () => {
+  const Empty = machine({ name: "empty", collections: {}, commands: {} });
+  await using cluster = await start(Empty, undefined, 2);
+  const backup = await cluster.backup();
+  const instance = new Empty();
+  await cluster.servers.stop("A");
+  await cluster.servers.start("A", { createMachine: () => instance });
+  await begin(cluster.client, valuesOf("Monday"));
+  await allCaughtUp(cluster.servers);
+  for (const key of ["app/0", "*"]) assertThrows(() => instance.read(key), Error, "running or was interrupted");
+  assertEquals(instance.read("other"), null);
+  const printed = await cluster.restore(0, backup, "--prefix", "_machine/", "--overwrite", "--delete");
+  assert(!printed.includes("still be building"), printed);
+});
+
+systemTest("Consul's check of the leader passes while all keys are closed", async () => {
+  await using http = await HttpCluster.start({ size: 2 });
+  await begin(await http.servers.client(), { ...valuesOf("Monday"), z: "x" });
+  assertEquals((await http.ask("GET", "/v1/status/leader"))[0], 200);
+});
+
 longTest("a machine stays closed with the other keys, also at a node that has missed the restore", async () => {
   const Notes = machine({
     name: "notes",
@@ -302,7 +334,7 @@ systemTest("a token can close only a range that it may write, and other tokens d
   const resume = await begin(a, valuesOf("Monday", "a/secret/"));
   await allCaughtUp(cluster.servers);
   const { troubles } = (await b.status("A"))!;
-  assertEquals(troubles.map(({ code, text }) => [code, text.includes("secret")]), [["restoring", false]]);
+  assertEquals(troubles.map(({ code, text }) => [code, text.includes("secret")]), [["closed_keys", false]]);
   const range = await RestoreRange.of(b, { count: 0, items: () => [] }, { overwrite: true }, () => {});
   using plan = await planWrites(a, { count: 1, items: () => [{ key: "a/key", value: "" }] }, {
     ...EVEN_IF_CLOSED,

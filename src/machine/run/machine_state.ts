@@ -1,9 +1,11 @@
 import { buildOf, type OwnBuild } from "../deploys/build_id.ts";
 import { ChainState } from "../../store/chain_state.ts";
+import { refusalOfRead } from "../../store/closed_ranges.ts";
 import type { Entry } from "../../store/entry.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
 import type { Members } from "../../store/members.ts";
 import type { OperationResult } from "../../store/operations.ts";
+import { RefusalError } from "../../store/refusals.ts";
 import type { DataVersion } from "../deploys/data_version.ts";
 import type { DerivedIndexes } from "../indexes/derived_indexes.ts";
 import { checkedProgramOf, type Program, type Replicable } from "../program.ts";
@@ -48,10 +50,17 @@ export class MachineState extends ChainState {
     this.data = new MachineData(this.store, program, () => this.runs!.version, this.build);
     program.readAtNode = (key) => {
       if (this.#isApplying || this.stepStatus === "interrupted") throw new Error(INTERRUPTED_STEP);
-      if (!isQuery(key)) return key === ALL_VALUES ? this.store.readAll() : this.store.read(key);
+      if (!isQuery(key)) return this.#readKey(key);
       const place = { instanceNumber: 0, position: 0, now: this.now };
       return this.data!.query(new Call("query", key), place, undefined, true);
     };
+  }
+
+  #readKey(key: string): string | null {
+    const { store } = this;
+    const refusal = refusalOfRead(store, key === ALL_VALUES ? { key: "", prefix: true } : { key });
+    if (refusal !== null) throw new RefusalError(refusal);
+    return key === ALL_VALUES ? store.readAll() : store.read(key);
   }
 
   static forNode(members: Members, { createMachine, maxSessions, sourceHash = 0 }: StateOptions): MachineState {

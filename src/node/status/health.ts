@@ -233,7 +233,7 @@ export class Health {
 function unfinishedRestore(prefix: string): Diagnostic {
   const keys = `those that begin with ${JSON.stringify(prefix)}`;
   const text = `a restore or import is running or was interrupted, so some keys are refused (${keys})`;
-  return diagnostic("restoring", null, text, CLOSED_RANGE_ADVICE);
+  return diagnostic("closed_keys", null, text, CLOSED_RANGE_ADVICE);
 }
 
 /** What a packet has left for the members. */

@@ -2,6 +2,7 @@
 import { SILENT_INTERVALS } from "../http/node_view.ts";
 import { type HttpResponse, json } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
+import { RESTORES_KEY } from "../../store/limits.ts";
 import { parseAddress } from "../../system/net/addresses.ts";
 import { VERSION } from "../../version.ts";
 import { read } from "./protocol.ts";
@@ -26,7 +27,8 @@ export const CLUSTER_ROUTES: ReadonlyMap<string, Answer> = new Map<string, Answe
 /** Clients use this as a readiness check, so it makes sure that a read succeeds. */
 async function leader(options: StoreOptions): Promise<HttpResponse> {
   const render = () => ({ status: 200, body: JSON.stringify(leaderAddress(options)) });
-  const probe = { key: "", prefix: false, keysOnly: true, viewId: "leader", render };
+  // No restore closes this key, so the clients of other keys and of locks go on during one.
+  const probe = { key: RESTORES_KEY, prefix: false, keysOnly: true, viewId: "leader", render };
   return await whileInTouch(options, () => read(options, probe)) ?? json(200, "");
 }
 

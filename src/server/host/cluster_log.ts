@@ -10,7 +10,7 @@ const SILENT_INTERVALS = 6;
 const ADMISSION_MS = 5000;
 const CHECK_MS = 250;
 /** The problems that the node does not announce by itself. */
-const LOGGED: readonly Diagnostic["code"][] = ["migration_mistake", "older_majority"];
+const LOGGED: readonly Diagnostic["code"][] = ["closed_keys", "migration_mistake", "older_majority", "restoring"];
 
 type Change =
   | "waiting"

@@ -67,10 +67,10 @@ function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFin
 
 /** The problems whose text has the keys of items in parentheses. */
 const NAMES_ITEMS: readonly Diagnostic["code"][] = [
+  "closed_keys",
   "index_failed",
   "index_halted",
   "misfit_items",
-  "restoring",
   "unfit_file",
 ];
 

@@ -31,7 +31,13 @@ type ReadinessCheck = "readyz" | "serving";
  * The problems with which a node counts as healthy: a restore, which may need a load balancer to keep the node, a file
  * that waits for the operator, and faults in some items, which leave the machine open.
  */
-const HARMLESS: readonly (string | undefined)[] = ["restoring", "kept_state", "index_halted", "misfit_items"];
+const HARMLESS: readonly (string | undefined)[] = [
+  "restoring",
+  "closed_keys",
+  "kept_state",
+  "index_halted",
+  "misfit_items",
+];
 
 /** Answers `/healthz`, `/livez`, `/readyz` and `/serving`. */
 export class Health {
