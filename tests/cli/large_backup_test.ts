@@ -153,7 +153,7 @@ longTest("restore and backup go on when their connections stall for longer than 
   const stalling: typeof connect = async (...args) => {
     const stream = await connect(...args);
     const write = async (bytes: Uint8Array) => {
-      const isHeld = /"operation":"(propose"|list".*"after")/.test(new TextDecoder().decode(bytes));
+      const isHeld = /"operation":"propose"|"after":"/.test(new TextDecoder().decode(bytes));
       if (isHeld) await (stall ??= new Promise((resolve) => setTimeout(resolve, 2500)));
       return await stream.write(bytes);
     };
