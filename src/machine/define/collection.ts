@@ -5,6 +5,7 @@ import { boundsOf, refuseMissingPrefix } from "./range.ts";
 import { entryOf } from "../indexes/index_entry.ts";
 import type { DeclaredCollection } from "./declaration.ts";
 import { checkSchemas } from "./item_checks.ts";
+import type { Misfit } from "./misfits.ts";
 
 /** Throws if an item must not be stored. */
 export type WriteCheck = (items: Items, id: string, text: string) => void;
@@ -61,9 +62,10 @@ export class StoredCollection implements Collection<Key, unknown> {
 
 /**
  * Throws unless an item fits the schemas of its collection, and all its index functions work on it. One that throws
- * would close its index on every node. Returns the item's entry in each index.
+ * would close its index on every node. Returns the fields that the schemas ignore.
  */
-export function checkItem(declared: DeclaredCollection, id: string, text: string): (string | null)[] {
-  checkSchemas(declared, id, text);
-  return declared.indexes.map((index) => entryOf(index, id, text));
+export function checkItem(declared: DeclaredCollection, id: string, text: string): readonly Misfit[] {
+  const ignored = checkSchemas(declared, id, text);
+  for (const index of declared.indexes) entryOf(index, id, text);
+  return ignored;
 }

@@ -20,9 +20,13 @@ export function checkNameOf({ storedName }: DeclaredCollection): string {
 export function checkSchemas({ name, schemas }: DeclaredCollection, id: string, text: string): readonly Misfit[] {
   const misfits = schemas === null ? [] : misfitsOf(schemas, id, text);
   const rejected = misfits.find(({ isUnknownField }) => !isUnknownField);
-  if (rejected === undefined) return misfits;
+  if (rejected !== undefined) refuse(name, rejected);
+  return misfits;
+}
+
+function refuse(collection: string, { text }: Misfit): never {
   const next = "correct the item or the schema";
-  throw failureQuoting(rejected.text, (why) => `the item does not fit the schema of ${name}, because ${why}: ${next}`);
+  throw failureQuoting(text, (why) => `the item does not fit the schema of ${collection}, because ${why}: ${next}`);
 }
 
 /** Records that the build itself stores these fields, or the next one would seem to have renamed them. */
@@ -33,10 +37,29 @@ export function recordFields(
   fields: readonly Misfit[],
 ): void {
   const record = layout.deploy?.build;
-  const added = fields.map(({ kind }) => ({ check: checkNameOf(declared), kind: fnv1a(kind) }))
-    .filter((field) => knownMisfit(record, { ...field, isUnknownField: true }) === undefined);
+  const added = unrecorded(record, declared, fields).map(({ kind }) => ({
+    check: checkNameOf(declared),
+    kind: fnv1a(kind),
+  }));
   if (record === undefined || added.length === 0) return;
   keys.set(LAYOUT_KEY, formatLayout({ ...layout, deploy: { ...layout.deploy, build: withMisfits(record, added) } }));
+}
+
+/** Throws for a field that the build neither declares nor stores, because the next deploy would stop at it. */
+export function refuseNewFields(layout: Layout, declared: DeclaredCollection, fields: readonly Misfit[]): void {
+  const [field] = unrecorded(layout.deploy?.build, declared, fields);
+  if (field !== undefined) refuse(declared.name, field);
+}
+
+function unrecorded(
+  record: BuildRecord | undefined,
+  declared: DeclaredCollection,
+  fields: readonly Misfit[],
+): Misfit[] {
+  if (record === undefined) return [];
+  return fields.filter(({ kind }) =>
+    knownMisfit(record, { check: checkNameOf(declared), kind: fnv1a(kind), isUnknownField: true }) === undefined
+  );
 }
 
 /** Guards a collection after a rollback, while it has items that a later build has written with another schema. */

@@ -10,6 +10,7 @@ import { ConvertingItems } from "../migrations/converting_items.ts";
 import type { Catalog } from "./catalog.ts";
 import { refuseRounding } from "./calls.ts";
 import { checkItem } from "./collection.ts";
+import { refuseNewFields } from "./item_checks.ts";
 import { decodeKey, encodeKey } from "./key_encoding.ts";
 import { toJson } from "./plain_json.ts";
 
@@ -38,7 +39,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   const hasFinalShape = (blockerOf(model, version, layout)?.kind ?? "closed") === "closed" &&
     !awaitsShape(layout.steps, name);
   try {
-    if (hasFinalShape) checkItem(declared, id, items.converted(id, text));
+    if (hasFinalShape) refuseNewFields(layout, declared, checkItem(declared, id, items.converted(id, text)));
   } catch (error) {
     const failure = declared.schemas ? "does not fit, or cannot be" : "cannot be";
     throw invalidArgument(
