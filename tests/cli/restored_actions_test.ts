@@ -143,6 +143,7 @@ systemTest("a rollback holds what was due, and all work only with --hold-actions
   });
   assertStringIncludes(await restore(0, backup, HOLD), "the actions that they lead to will be held: 1 record");
   assertStringIncludes(await run(0, ["machine", "timers", "--state", "held"]), "record");
+  assertStringIncludes(await run(0, ["machine", "timers"]), "pending, held");
   assertEquals(await counts(), due);
   await run(1, ["machine", "timers", "--state", "held"]);
 });

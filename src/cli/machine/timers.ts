@@ -117,21 +117,21 @@ async function list(session: MachineSession, kind: Kind, selection: Selection, l
 }
 
 function toJson({ id, call: [name = null, argument = null], state, at, ...rest }: ListedTimer): object {
-  const { failed_at = null, error = null, attempt = null, attempts = null } = rest;
+  const { failed_at = null, error = null, attempt = null, attempts = null, held = state === "held" } = rest;
   const next = state === "pending" || state === "waiting" ? at : null;
-  return { id, name, argument, state, attempt, attempts, next_run_at: next, failed_at, error };
+  return { id, name, argument, state, held, attempt, attempts, next_run_at: next, failed_at, error };
 }
 
 function tableOf(timers: readonly ListedTimer[], kind: Kind): string {
   const nowMs = Date.now();
   const when = (at: number): string => at > nowMs ? `in ${roughly(at - nowMs)}` : `${roughly(nowMs - at)} ago`;
   const rows = timers.map((
-    { id, call: [name = "-", argument = null], state, at, failed_at, error = "-", attempt, attempts },
+    { id, call: [name = "-", argument = null], state, at, failed_at, error = "-", attempt, attempts, held },
   ) =>
     [
       id,
       String(name),
-      failed_at === undefined ? state : `${state} ${when(Math.min(failed_at, nowMs))}`,
+      (failed_at === undefined ? state : `${state} ${when(Math.min(failed_at, nowMs))}`) + (held ? ", held" : ""),
       kind === "timer"
         ? shortened(JSON.stringify(argument), ID_WIDTH - 3)
         : attempts === undefined

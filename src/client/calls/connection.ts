@@ -96,6 +96,8 @@ export interface ListedTimer {
   readonly id: string;
   /** `pending` is not due yet, and `waiting` is due. Only an action can be `running` or `held`. */
   readonly state: "pending" | "waiting" | "running" | "held" | "failed";
+  /** Set for a timer that a restore has held. It runs, but what it schedules is held. */
+  readonly held?: true;
   /** When it is due, in milliseconds since 1970. */
   readonly at: number;
   /** Its name and argument, and perhaps a version. */

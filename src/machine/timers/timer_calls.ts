@@ -38,6 +38,7 @@ interface Timer {
   readonly at: number;
   readonly call: readonly unknown[];
   readonly action?: true;
+  readonly held?: true;
 }
 
 /** `after` is set if rows are left. To get the next page, repeat the call with that value as its `after` option. */
@@ -191,8 +192,9 @@ function select(keys: Keys, options: Options, now: number, limit?: number): Page
   let after: string | undefined;
   for (const row of pageOf(candidates(keys, options, now, limit !== undefined))) {
     const timer = timerOf(row, now, shared);
-    const hasState = state === "all" || timer.state === state || (state === "held" && isHeldTimer(keys, timer.id));
-    if (hasState && (name === undefined || timer.call[0] === name)) timers.push(timer);
+    const held = !timer.action && isHeldTimer(keys, timer.id);
+    const hasState = state === "all" || timer.state === state || (state === "held" && held);
+    if (hasState && (name === undefined || timer.call[0] === name)) timers.push({ ...timer, ...(held && { held }) });
     after = row[2];
     if (timers.length === limit) break;
   }
