@@ -8,8 +8,10 @@ import { fileOf, start } from "./backup_cluster.ts";
 
 type Org = { email?: string; tax?: number | string; note?: string };
 
-const validate = (value: unknown) =>
-  typeof (value as Org).tax === "string" ? { issues: [{ message: "the tax is no number" }] } : { value: value as Org };
+function validate(value: unknown) {
+  const { unknown: _, ...org } = value as Org & { unknown?: unknown };
+  return typeof org.tax === "string" ? { issues: [{ message: "the tax is no number" }] } : { value: org };
+}
 
 const Billing = machine({
   name: "billing",
@@ -50,7 +52,8 @@ systemTest("restore --fields puts back those fields, and keeps all other writes"
   const shown = await app.undo(0, file, "--fields", "tax", "--dry-run");
   assertStringIncludes(
     shown,
-    "would replace _machine/orgs/a: tax 0 -> 19\nwould replace _machine/orgs/b: tax 0 -> (none)",
+    "would replace _machine/orgs/a: tax 0 -> 19\nwould replace _machine/orgs/b: tax 0 -> (none)\n" +
+      "would keep _machine/orgs/gone\nwould keep _machine/orgs/new",
   );
   assertEquals(await app.all(), before);
   const counts = JSON.parse((await app.undo(0, file, "--fields", "tax", "--json")).split("\n")[0]!);
@@ -94,7 +97,10 @@ systemTest("restore --until and --wrong keep the later writes of the same field"
   const undo = (code: number, ...flags: string[]) =>
     app.run(code, ["restore", path, "--collection", "orgs", "--fields", "tax", ...flags]);
   const planned = async (...flags: string[]) =>
-    Array.from((await undo(0, "--at", release, "--dry-run", ...flags)).matchAll(/orgs\/(.*)/g), ([, line]) => line);
+    Array.from(
+      (await undo(0, "--at", release, "--dry-run", ...flags)).matchAll(/replace _machine\/orgs\/(.*)/g),
+      ([, line]) => line,
+    );
   assertEquals(await planned("--until", fix), ["a: tax 0 -> 19", "moved: tax 0 -> 19", "valid: tax 8 -> 19"]);
   assertEquals(await planned("--wrong", "0"), [
     "a: tax 0 -> 19",
@@ -108,26 +114,49 @@ systemTest("restore --until and --wrong keep the later writes of the same field"
   assertEquals(await app.all(), Object.fromEntries(taxes.map(([id, tax]) => [id, { tax }])));
 });
 
+systemTest("restore --until keeps what has changed again, even back to the mistaken value", async () => {
+  await using app = await billing();
+  const path = `${app.servers.directory}/archive.db`;
+  await using follower = follow(await app.servers.client(), path);
+  await follower.caughtUp();
+  const all = (org: Org) => ({ back: org, noted: org, recreated: org, rewritten: org });
+  await app.set(all({ tax: 19 }));
+  const release = `r${await follower.caughtUp()}`;
+  await app.set(all({ tax: 0 }));
+  const fix = `r${await follower.caughtUp()}`;
+  await app.set({ back: { tax: 7 }, noted: { tax: 0, note: "x" }, recreated: null });
+  await app.set(all({ tax: 0 }));
+  await follower.caughtUp();
+  const planned = async (...flags: string[]) => {
+    const undo = ["restore", path, "--collection", "orgs", "--at", release, "--until", fix, "--dry-run", ...flags];
+    return Array.from((await app.run(0, undo)).matchAll(/replace _machine\/orgs\/(\w+)/g), ([, id]) => id);
+  };
+  assertEquals(await planned("--fields", "tax"), ["noted", "rewritten"]);
+  assertEquals(await planned("--overwrite"), ["rewritten"]);
+});
+
 systemTest(
   "restore --collection skips the items that break a schema or a unique index, and restores the rest",
   async () => {
     await using app = await billing();
-    await app.set({ a: {}, b: {}, c: {}, d: {}, e: {}, owner: { email: "taken" } });
+    await app.set({ a: {}, b: {}, c: {}, d: {}, e: {}, f: {}, owner: { email: "taken" } });
     const items = {
       a: { email: "same" },
       b: { email: "same" },
       c: { tax: "19" },
       d: { email: "taken" },
       e: { tax: 1 },
+      f: { unknown: 1 },
     };
     const rows = Object.entries(items).map(([id, item]) => [`_machine/orgs/${id}`, JSON.stringify(item)]);
     const file = fileOf({ "_machine/": '{"name":"billing","version":1}', ...Object.fromEntries(rows) });
-    const said = await app.undo(1, file, "--fields", "email,tax");
+    const said = await app.undo(1, file, "--fields", "email,tax,unknown");
     assertMatch(
       said,
       /b was not restored: .*unique index.*\n.*c was not restored: .*no number.*\n.*d was not restored/,
     );
-    assertEquals(await app.all(), { a: items.a, b: {}, c: {}, d: {}, e: items.e, owner: { email: "taken" } });
+    assertMatch(said, /f was not restored: .*unknown is not in the schema/);
+    assertEquals(await app.all(), { a: items.a, b: {}, c: {}, d: {}, e: items.e, f: {}, owner: { email: "taken" } });
   },
 );
 

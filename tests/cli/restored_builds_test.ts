@@ -33,13 +33,16 @@ systemTest("after a restore of another build's backup, the nodes' build takes ov
     assertEquals(await cluster.client.connect(NewNotes).ask("count"), "new 1");
   });
 
-  await t.step("a forced restore fails with the reason if it does not fit, and a repair lets it take over", async () => {
-    await using cluster = await start(RenamedNotes, undefined, 2);
-    const printed = await cluster.restore(1, backup, ...REPLACE, "--force");
-    for (const part of ["the items are written", "does not fit", "_machine/notes/a"]) {
-      assertStringIncludes(printed, part);
-    }
-    await cluster.run(0, ["kv", "put", "--repair", "_machine/notes/a", '{"body":"a"}', "--expect", '{"text":"a"}']);
-    assertEquals(await cluster.client.connect(RenamedNotes).ask("count"), "renamed 1");
-  });
+  await t.step(
+    "a forced restore fails with the reason if it does not fit, and a repair lets it take over",
+    async () => {
+      await using cluster = await start(RenamedNotes, undefined, 2);
+      const printed = await cluster.restore(1, backup, ...REPLACE, "--force");
+      for (const part of ["the items are written", "does not fit", "_machine/notes/a"]) {
+        assertStringIncludes(printed, part);
+      }
+      await cluster.run(0, ["kv", "put", "--repair", "_machine/notes/a", '{"body":"a"}', "--expect", '{"text":"a"}']);
+      assertEquals(await cluster.client.connect(RenamedNotes).ask("count"), "renamed 1");
+    },
+  );
 });

@@ -1,5 +1,5 @@
 // Checks a whole archive, and reads the versions of keys.
-import type { Item, OnProgress } from "../item.ts";
+import type { OnProgress } from "../item.ts";
 import { type Database, UnreadableArchive } from "./database.ts";
 import { FIND_NAME, hashOf, type LogRow, nameOf, textOf, type Version, versionOf } from "./format.ts";
 import { type PeriodSpan, SPANS } from "./points.ts";
@@ -39,17 +39,18 @@ export function versionsOf(database: Database, key: string, before: number, limi
   return database.all<HashedRow>(sql, ...nameOf(key), before, limit).map((row) => checked(database, key, row));
 }
 
-/** Yields the values that a collection's items were given after one position and up to another, oldest first. */
-export function* valuesBetween(
+/** Yields the versions that a collection's items were given after one position and up to another, oldest first. */
+export function* versionsBetween(
   database: Database,
   collection: string,
   from: number,
-  to: number,
-): Generator<Item, void> {
+  to: number = Number.MAX_SAFE_INTEGER,
+): Generator<readonly [key: string, value: string | null], void> {
   const sql = `SELECT * FROM _log CROSS JOIN _names n ON n.id = name
-    WHERE position > ? AND position <= ? AND collection = ? AND value IS NOT NULL ORDER BY position`;
+    WHERE position > ? AND position <= ? AND collection = ? ORDER BY position`;
   for (const row of database.iterate<HashedRow & { store_key: string }>(sql, from, to, collection)) {
-    yield checked(database, textOf(row.store_key), row).item!;
+    const key = textOf(row.store_key);
+    yield [key, checked(database, key, row).item?.value ?? null];
   }
 }
 

@@ -3,6 +3,7 @@ import { aligned } from "../../backup/aligned.ts";
 import type { ArchivedBackup } from "../../backup/archive/reader.ts";
 import {
   beforeWrongValue,
+  changesAfter,
   decide,
   describeDifference,
   type MergeOptions,
@@ -79,20 +80,21 @@ export async function restoreCollection(
       using correct = options.wrong !== undefined && "point" in earlier
         ? beforeWrongValue(earlier, until, options)
         : null;
+      using later = until && changesAfter(until, options);
       using stored = await copyStore(client, { ...call, prefix }, { onProgress: load.onProgress, retrying: load.warn });
       checkNames([earlier, stored].map((source) => () => itemsOf(source)), options.collection, options.fields ?? []);
       const reverter = new Reverter(client, header, call, {
         reverted: (item) => report.settled(changeOf(item)),
-        kept: () => report.kept++,
+        kept: ({ key }) => report.keep(key),
         refused: ({ key }, reason) => report.refuse(key, reason),
       });
       let done = 0;
-      const sources = [correct ?? earlier, stored, ...until ? [until] : []];
-      for (const [key, before, now, mistaken = now] of aligned(...sources.map(itemsOf))) {
+      const sources = [correct ?? earlier, stored, ...until && later ? [until, later] : []];
+      for (const [key, before, now, mistaken = now, changedAgain] of aligned(...sources.map(itemsOf))) {
         load.onProgress("restoring", done++, null);
         const texts: Texts = [before?.value ?? null, mistaken?.value ?? null, now?.value ?? null];
-        const decision = decide(key, texts, options);
-        if (decision === "later") report.kept++;
+        const decision = decide(key, texts, changedAgain?.value, options);
+        if (decision === "later") report.keep(key);
         else if (typeof decision === "string") report.settled([decision, { key, value: "" }]);
         else if (given["dry-run"]) report.settled(changeOf(decision), describeDifference(decision));
         else {

@@ -63,6 +63,12 @@ export class LoadReport implements LoadListener {
     }
   }
 
+  /** Counts an item that keeps a later write. */
+  keep(key: string): void {
+    this.kept++;
+    if (this.isDryRun) this.print(`would keep ${this.#nameOf(key)}`);
+  }
+
   refuse(key: string, reason: string): void {
     this.note(`${this.#nameOf(key)} ${this.isDryRun ? "would not be" : "was not"} ${this.wording.verb}: ${reason}`);
     this.#skipped++;
