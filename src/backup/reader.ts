@@ -132,7 +132,11 @@ class BackupDocument {
   }
 
   checkFields(warn: (text: string) => void): Origin {
-    if (this.#isFlat) return {};
+    if (this.#isFlat) {
+      // It has lost its `values`, and its other fields would be blamed for being no strings.
+      if (this.hasChecksum) throw new ConfigurationError(describeMismatch(this.source));
+      return {};
+    }
     const origin: Draft<Origin> = {};
     for (const [name, { line, value, object }] of this.#fields) {
       const ignore = (problem: string) => warn(this.#warning(name, line, problem));

@@ -25,7 +25,7 @@ export const backup: Command = command({
     "moment, and sqlite3 can query FILE meanwhile, with a view for each collection. A stop signal ends " +
     "it once FILE has every write that was acknowledged by then; a second signal, or 8 seconds, end it without that.",
     "Exit codes: 0 saved or stopped, 1 the file cannot be written, 3 no majority of the nodes answered in time, " +
-    "or --follow ended before it had caught up.",
+    "a restore has closed the keys, or --follow ended before it had caught up.",
   ],
   examples: {
     "paxos backup values.json": "bring them back with: paxos restore values.json",

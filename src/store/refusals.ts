@@ -52,6 +52,10 @@ const CODES = {
 export const CLOSED_RANGE_ADVICE = "wait for it, or repeat it. If its file is lost, see paxos help kv reopen";
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
 
+export function describePrefix(prefix: string): string {
+  return prefix === "" ? "all keys" : `the keys that begin with ${JSON.stringify(prefix)}`;
+}
+
 /**
  * The kinds of refusal.
  *
@@ -245,8 +249,7 @@ export const REFUSALS = {
   }),
   closedRange: (prefix: string) => ({
     code: "unavailable",
-    text: `a restore or import of the keys that begin with ${JSON.stringify(prefix)} is running or was interrupted: ` +
-      CLOSED_RANGE_ADVICE,
+    text: `a restore or import of ${describePrefix(prefix)} is running or was interrupted: ${CLOSED_RANGE_ADVICE}`,
   }),
   restoreReplaced: () => ({
     code: "invalid",

@@ -39,8 +39,12 @@ Deno.test("a backup with any one bit flipped is refused, or has the same data an
 });
 
 Deno.test("a backup is refused if its checksum is no text, or its values are no object", async () => {
-  const saved = JSON.parse(await textOf({}, ITEMS.slice(0, 1)));
-  for (const damage of [{ backup_checksum: null }, { backup_checksum: 0 }, { value: "", values: "" }]) {
+  const saved = JSON.parse(await textOf(ORIGIN, ITEMS.slice(0, 1)));
+  for (
+    const damage of [{ backup_checksum: null }, { backup_checksum: 0 }, { value: "", values: "" }, {
+      values: undefined,
+    }]
+  ) {
     for (const format of FORMATS) {
       const file = encode(JSON.stringify({ ...saved, ...damage }));
       assertThrows(() => read(file, format), ConfigurationError, "does not match its checksum");

@@ -21,7 +21,7 @@ import { collection, machine } from "../../src/machine/machine.ts";
 type Values = Record<string, string>;
 
 const REFUSAL =
-  /restore or import of the keys that begin with .* is running or was interrupted: wait for it, or repeat/;
+  /restore or import of (all keys|the keys that begin with .*) is running or was interrupted: wait for it, or repeat/;
 
 /** Returns 2.1 MB, which take seven batches. */
 function valuesOf(day: string, prefix = "app/"): Values {
@@ -143,7 +143,7 @@ systemTest("nobody is served the keys of an interrupted restore until it is repe
     assertEquals((await http.ask("GET", "/readyz"))[0], 200);
     const logged: string[] = [];
     new ClusterLog(servers.running.get("A")!.node, (_, text) => logged.push(text)).check();
-    assertStringIncludes(logged.join(), "so some keys are refused");
+    assertStringIncludes(logged.join(), "so the nodes refuse its range");
   });
 
   await t.step("other keys are served, and none of them is the row of the range", async () => {
@@ -249,7 +249,7 @@ longTest("only a restore that covers an unfinished one, or kv reopen, opens its 
     assertClosed(await client2.kv.get(""));
     assertEquals((await client2.status("A"))!.value, null);
     assertEquals((await client2.quota()).outcome, "value");
-    assertMatch(await run(1, "kv reopen app/"), REFUSAL);
+    assertStringIncludes(await run(1, "kv reopen app/"), `open only together: give '' as PREFIX`);
     await cluster.run(0, ["kv", "reopen", ""]);
     assertEquals(await daysAt(client2), ["Friday", "Monday"]);
     assertStringIncludes(await run(1, "kv reopen app/"), "no restore has closed");
@@ -315,7 +315,7 @@ longTest("a machine stays closed with the other keys, also at a node that has mi
     await write.call(this, writer, steps);
     return { outcome: "unknown", reason: "the answer was lost", node: null };
   };
-  assertStringIncludes(await restore(3, backup, "--overwrite", "--delete"), 'begin with ""');
+  assertStringIncludes(await restore(3, backup, "--overwrite", "--delete"), "of all keys");
   undo.dispose();
   await servers.start("C", { createMachine: () => new Notes() });
   await allCaughtUp(servers);

@@ -70,6 +70,18 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
     "refused",
     "migrations have changed the state machine's version: restore it with the paxos of the nodes",
   ],
+  closedRange: [
+    [""],
+    "busy",
+    "a restore or import of all keys is running or was interrupted: wait for it, or repeat it. " +
+    "If its file is lost, see paxos help kv reopen",
+  ],
+  restoreReplaced: [[], "refused", "another restore or paxos kv reopen has taken over its keys meanwhile"],
+  tooManyRestores: [
+    [1],
+    "busy",
+    "1 restores or imports are unfinished, which is the limit: wait for them, or repeat them",
+  ],
   restoring: [[], "refused", "a restore of the state machine is unfinished: wait for it, or run paxos restore again"],
   reservedKey: [["x"], "refused", 'no value can be called "x"'],
   noReason: [[], "refused", "the state machine has refused it"],

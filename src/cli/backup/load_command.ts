@@ -1,4 +1,5 @@
 // What `restore` and `kv import` do once they have read their input.
+import { RestoreRange } from "../../backup/closed_range.ts";
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../backup/load.ts";
 import { MachineRestore } from "../../backup/machine_restore.ts";
@@ -6,6 +7,8 @@ import { type Plan, planWrites, WRITES } from "../../backup/plan.ts";
 import { ReadError, refuseUnlessForced } from "../../backup/store_contents.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { type Answer, answersOf, askNodes } from "../../client/diagnosis/reports.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
+import { describePrefix } from "../../store/refusals.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
@@ -19,8 +22,6 @@ import type { Terminal } from "../shared/terminal.ts";
 import { type Deletion, type DeletionOptions, warnOfReplacedLists } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
 import { TaskProgress } from "../shared/progress.ts";
-import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
-import { RestoreRange } from "../../backup/closed_range.ts";
 
 export const LOAD_OPTIONS = {
   force:
@@ -132,8 +133,8 @@ export class LoadCommand implements ReadOptions, Disposable {
           }
           if (closes) {
             warn(
-              `writing ${counted(writes, "key")} in batches. Until that is finished, the nodes refuse the keys that ` +
-                `begin with ${JSON.stringify(range.prefix)}. If this is interrupted, repeat it`,
+              `writing ${counted(writes, "key")} in batches. Until that is finished, the nodes refuse ` +
+                `${describePrefix(range.prefix!)}. If this is interrupted, repeat it`,
             );
           }
           catchSignals();

@@ -1,7 +1,9 @@
 import { changeRange } from "../../backup/closed_range.ts";
 import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
+import { describePrefix } from "../../store/refusals.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { type Command, command, QUIET } from "../shared/command.ts";
+import { quoted } from "../shared/self.ts";
 import { COMMON } from "./shared.ts";
 import { write } from "./writes.ts";
 
@@ -15,7 +17,10 @@ export const reopen: Command = command({
     "their earlier ones. PREFIX is the one that the nodes name in their refusals, or a shorter one. It stops a restore " +
     "that is still running, and does not open a state machine. Exit codes are those of `paxos propose`.",
   ],
-  examples: { "paxos kv reopen app/": "after the file of the restore was lost" },
+  examples: {
+    "paxos kv reopen app/": "after the file of the restore was lost",
+    "paxos kv reopen ''": "if all keys are closed",
+  },
 }, (given, terminal) => {
   const { PREFIX: prefix } = given;
   const call = writeTimeout(given.timeout);
@@ -27,10 +32,15 @@ export const reopen: Command = command({
       limit: 1,
       atomic: true,
     });
-    if (found.outcome === "value" && found.closed !== undefined) {
-      return await changeRange(client, { prefix, from: found.closed.map(([, id]) => id) }, call);
+    const refuse = (reason: string) => ({ outcome: "not_chosen", reason, node: null } as const);
+    if (found.outcome !== "value") return refuse(found.reason);
+    if (found.closed === undefined) return refuse("no restore has closed keys with this prefix");
+    const wider = found.closed.find(([closed]) => !closed.startsWith(prefix));
+    if (wider !== undefined) {
+      return refuse(
+        `${describePrefix(wider[0])} are closed, and open only together: give ${quoted(wider[0])} as PREFIX`,
+      );
     }
-    const reason = found.outcome === "value" ? "no restore has closed keys with this prefix" : found.reason;
-    return { outcome: "not_chosen", reason, node: null };
+    return await changeRange(client, { prefix, from: found.closed.map(([, id]) => id) }, call);
   });
 });

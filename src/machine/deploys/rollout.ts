@@ -77,8 +77,8 @@ export class Rollout {
     if (this.isSettled || !this.trial.holdsCalls) return null;
     const { objection } = this.trial;
     if (objection === null) return ON_TRIAL;
-    const text = `the node's new file does not fit the data, because ${objection.summary}`;
-    return { kind: "mistake", text, next: "see paxos status, and correct the file or go back to the old one" };
+    const text = `the node's file does not fit the data, because ${objection.summary}`;
+    return { kind: "mistake", text, next: "see paxos status, and correct the file or the items, or restore others" };
   }
 
   /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */

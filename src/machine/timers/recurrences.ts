@@ -29,8 +29,8 @@ export function periodOf(id: string): number | null {
 }
 
 /**
- * Deletes a timer, and leaves its mark. If its command recurs, schedules the next run. That gets the mark too, because the
- * command may repeat a backlog over several runs.
+ * Deletes a timer, and leaves its mark. If its command recurs, schedules the next run. That gets the mark too, because
+ * the command may repeat a backlog over several runs.
  */
 export function endTimer(keys: Keys, key: string, now: number): void {
   keys.set(key, null);

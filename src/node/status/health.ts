@@ -8,7 +8,7 @@ import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ServingNode } from "../execution/serving_node.ts";
 import { defaultKeyValue, respond } from "../execution/replies.ts";
-import { CLOSED_RANGE_ADVICE } from "../../store/refusals.ts";
+import { CLOSED_RANGE_ADVICE, describePrefix } from "../../store/refusals.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -231,8 +231,9 @@ export class Health {
 
 /** The prefix is in parentheses, which `publicStatus` empties. */
 function unfinishedRestore(prefix: string): Diagnostic {
-  const keys = `those that begin with ${JSON.stringify(prefix)}`;
-  const text = `a restore or import is running or was interrupted, so some keys are refused (${keys})`;
+  const text = `a restore or import is running or was interrupted, so the nodes refuse its range (${
+    describePrefix(prefix)
+  })`;
   return diagnostic("closed_keys", null, text, CLOSED_RANGE_ADVICE);
 }
 
