@@ -8,7 +8,7 @@ import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client
 import { CHANGES_RANGE } from "../client/calls/writes.ts";
 import { overlapping } from "../store/closed_ranges.ts";
 import type { ClosedRange, RangeChange } from "../store/operations.ts";
-import { REFUSALS } from "../store/refusals.ts";
+import { describePrefix, REFUSALS } from "../store/refusals.ts";
 import { revisionAt } from "../store/steps.ts";
 import type { Items } from "./item.ts";
 import { type Plan, type PlanOptions, WRITES } from "./plan.ts";
@@ -115,7 +115,7 @@ export class RestoreRange implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.prefix !== undefined && !this.#isPartial) await this.open();
     if (this.prefix === undefined) return;
-    this.warn(`the nodes refuse the keys that begin with ${JSON.stringify(this.prefix)} until a restore has finished`);
+    this.warn(`the nodes refuse ${describePrefix(this.prefix)} until a restore has finished`);
   }
 }
 

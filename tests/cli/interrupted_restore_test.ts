@@ -315,7 +315,7 @@ longTest("a machine stays closed with the other keys, also at a node that has mi
     await write.call(this, writer, steps);
     return { outcome: "unknown", reason: "the answer was lost", node: null };
   };
-  assertStringIncludes(await restore(3, backup, "--overwrite", "--delete"), "of all keys");
+  assertStringIncludes(await restore(3, backup, "--overwrite", "--delete"), "refuse all keys until");
   undo.dispose();
   await servers.start("C", { createMachine: () => new Notes() });
   await allCaughtUp(servers);
