@@ -1,11 +1,22 @@
 // The file of an archive while its follower has it open. It is then in WAL mode, because with a rollback journal the
 // readers and the follower would lock each other out. At rest it is not, so that it is one file that anybody can read.
-import { chmodSync, chownSync, closeSync, openSync, realpathSync, rmSync, statSync, truncateSync } from "node:fs";
+import { chmodSync, chownSync, closeSync, openSync, realpathSync, rmSync, statSync } from "node:fs";
 import { ConfigurationError, ignoreErrors, ReportedError } from "../../system/platform/errors.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { BUSY_MS, Database, isArchive, isDatabase, readArchive, reasonOf } from "./database.ts";
 import { SCHEMA } from "./format.ts";
-import { CREATE_MARK, isInWalMode, isProtected, nextMark, sideFilesOf, sizeOf, walStateOf } from "./side_files.ts";
+import {
+  type Base,
+  CREATE_MARK,
+  hasBase,
+  isInWalMode,
+  isProtected,
+  NEXT_MARK,
+  READ_BASE,
+  sideFilesOf,
+  sizeOf,
+  walStateOf,
+} from "./side_files.ts";
 import { clearUnusedSpace } from "./unused_space.ts";
 
 /**
@@ -34,8 +45,13 @@ export class FollowedFile implements Disposable {
   readonly #inode: bigint;
   /** It is closed after the database, because closing it drops SQLite's locks. */
   readonly #descriptor: number;
-  /** When the file was last written; `null` while the WAL has commits, which any connection may checkpoint. */
-  #writtenAt: bigint | null = null;
+  /** The last connection that closes writes the WAL into the file, unless it is read-only like the one in here. */
+  readonly #lastConnection = new DisposableStack();
+  #base!: Base;
+  /** False while a query keeps the first mark, or another program's changes, out of the file. */
+  #fileHadBase = false;
+  /** SQLite's `data_version` before the last checkpoint. */
+  #dataVersion = 0;
 
   /** Creates the archive if there is none. */
   constructor(private readonly path: string, private readonly warn: (text: string) => void) {
@@ -51,6 +67,7 @@ export class FollowedFile implements Disposable {
     this.#lock(owned);
     if (isArchive(path)) this.#clearSideFiles();
     this.#descriptor = owned.adopt(openSync(path, "r+"), closeSync);
+    owned.use(this.#lastConnection);
     const needsWal = !isInWalMode(path);
     const database = this.database = owned.adopt(new Database(path), (database) => database.close());
     const isNew = database.all("SELECT 1 FROM sqlite_master").length === 0;
@@ -59,12 +76,14 @@ export class FollowedFile implements Disposable {
     if (needsWal) this.#enterWal();
     database.exec(`BEGIN IMMEDIATE; ${isNew ? SCHEMA : ""} ${CREATE_MARK}; COMMIT`);
     this.#checkpoint();
+    this.#lastConnection.adopt(new Database(path, { readOnly: true }), (database) => database.close());
     this.#owned = owned.move();
   }
 
   begin(): void {
     this.#checkInPlace();
-    this.database.exec(`${nextMark(this.#writtenAt !== null)}; BEGIN IMMEDIATE`);
+    this.database.run(NEXT_MARK, this.#base.text);
+    this.database.exec("BEGIN IMMEDIATE");
   }
 
   commit(): void {
@@ -78,9 +97,10 @@ export class FollowedFile implements Disposable {
     if (this.#owned.disposed) return;
     using _owned = this.#owned;
     ignoreErrors(() => this.database.exec("ROLLBACK"));
-    if (this.#isInPlace()) this.#leaveWal();
-    // The WAL has at most a mark, which closing would write into the file that has taken the archive's place.
-    else if (this.#writtenAt !== null) ignoreErrors(() => truncateSync(`${this.#file}-wal`));
+    // Nothing may be written into a file that has taken the archive's place.
+    if (!ignoreErrors(() => this.#isInPlace())) return;
+    this.#lastConnection.dispose();
+    this.#leaveWal();
   }
 
   /** SQLite locks only during a transaction, and on some systems a lock on its own file would block it. */
@@ -146,14 +166,19 @@ export class FollowedFile implements Disposable {
 
   /** Empties the WAL unless a query needs it. The file is then whole by itself, and dropped data is in neither. */
   #checkpoint(): void {
-    this.#writtenAt = null;
-    const { log, checkpointed } = this.database.get<{ log: number; checkpointed: number }>("PRAGMA wal_checkpoint")!;
+    const { database } = this;
+    this.#dataVersion = this.#readDataVersion();
+    const { log, checkpointed } = database.get<{ log: number; checkpointed: number }>("PRAGMA wal_checkpoint")!;
     if (log >= 0 && log === checkpointed) {
-      clearUnusedSpace(this.database, this.#file, this.#descriptor);
+      // With the write lock, and no commit since the checkpoint, no other program can be writing the file.
+      database.exec("BEGIN IMMEDIATE");
+      if (!this.#hasOtherCommits()) clearUnusedSpace(database, this.#file, this.#descriptor);
+      database.exec("ROLLBACK");
       this.#withoutWaiting("PRAGMA wal_checkpoint(TRUNCATE)");
     }
-    const { mtimeNs, mode, gid } = statSync(this.#file, { bigint: true });
-    if (sizeOf(`${this.#file}-wal`) === 0) this.#writtenAt = mtimeNs;
+    this.#base = database.get<Base>(READ_BASE, Number(sizeOf(`${this.#file}-wal`) === 0))!;
+    this.#fileHadBase = hasBase(this.#descriptor, this.#base);
+    const { mode, gid } = statSync(this.#file, { bigint: true });
     // Whoever may read the archive needs these too. SQLite copies only the mode, and only when it creates them.
     for (const path of sideFilesOf(this.#file)) {
       ignoreErrors(() => {
@@ -173,9 +198,18 @@ export class FollowedFile implements Disposable {
     }
   }
 
+  #readDataVersion(): number {
+    return this.database.get<{ data_version: number }>("PRAGMA data_version")!.data_version;
+  }
+
+  /** Returns whether another program has committed since the last checkpoint began, as with a VACUUM. */
+  #hasOtherCommits(): boolean {
+    return this.#readDataVersion() !== this.#dataVersion;
+  }
+
   #isInPlace(): boolean {
-    const stats = ignoreErrors(() => statSync(this.path, { bigint: true }));
-    return stats?.ino === this.#inode && stats.mtimeNs === (this.#writtenAt ?? stats.mtimeNs);
+    if (ignoreErrors(() => statSync(this.path, { bigint: true }).ino) !== this.#inode) return false;
+    return !this.#fileHadBase || hasBase(this.#descriptor, this.#base) || this.#hasOtherCommits();
   }
 
   /** SQLite would go on writing to a file that nobody can open, or write its cached pages into a copy. */

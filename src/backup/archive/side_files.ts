@@ -1,7 +1,7 @@
 // SQLite's FILE-wal and FILE-shm, which an archive has while it is followed, and after a crash. SQLite lays any WAL
 // over the file beside it, also over a copy that was put back, so each WAL names the state that it continues.
 //
-// Closing a file drops the locks that this process has on it. So read an archive here only before SQLite opens it.
+// Closing a file drops the locks that this process has on it. So once SQLite has opened an archive, pass a descriptor.
 import { Buffer } from "node:buffer";
 import { closeSync, copyFileSync, existsSync, openSync, readSync, statSync } from "node:fs";
 import { ignoreErrors } from "../../system/platform/errors.ts";
@@ -23,15 +23,26 @@ export const CREATE_MARK = `
 const MARK = /wal:([\dA-F]{32})[\dA-F]{16}$/;
 
 /**
- * Returns the statement to commit before each transaction, so that every WAL begins with a mark. In an empty WAL, it
- * starts with the last two parts of the file's mark. Later marks keep those, so the file has them at any stage of a
- * checkpoint, whereas an older or a foreign copy does not.
+ * Is committed before each transaction, so that every WAL begins with a mark. Its parameter is the WAL's base: the last
+ * two parts of the file's mark when the WAL was empty. All marks of one WAL begin with that base, so the file has it at
+ * any stage of a checkpoint, whereas an older or a foreign copy does not.
  */
-export function nextMark(isWalEmpty: boolean): string {
-  return `UPDATE _wal SET mark = 'wal:' || substr(mark, ${isWalEmpty ? 21 : 5}, 32) || hex(randomblob(8))`;
+export const NEXT_MARK = "UPDATE _wal SET mark = 'wal:' || ? || hex(randomblob(8))";
+
+/** The base of a WAL, and the page of the file that has it. */
+export type Base = { readonly text: string; readonly page: number; readonly pageSize: number };
+
+/** Its parameter is 1 if the WAL is empty. */
+export const READ_BASE = `
+  SELECT substr(mark, iif(?, 21, 5), 32) AS text, rootpage AS page, page_size AS pageSize
+  FROM _wal, sqlite_master, pragma_page_size WHERE name = '_wal'`;
+
+export function hasBase(descriptor: number, { text, page, pageSize }: Base): boolean {
+  // `vacuum into` copies the mark, but not the mode.
+  return isInWalMode(descriptor) && pageOf(descriptor, page, pageSize).includes(text);
 }
 
-/** Returns whether the WAL continues this file. Release 0.9 has left its WALs unmarked. */
+/** Returns whether the WAL continues this file. If the marks cannot tell, as after 0.9, it is "unmarked". */
 export function walStateOf(file: string): "empty" | "own" | "stale" | "unmarked" {
   const wal = `${file}-wal`;
   const header = sizeOf(wal) === 0 ? Buffer.alloc(0) : bytesAt(wal, 0, FIRST_PAGE_OFFSET);
@@ -42,8 +53,10 @@ export function walStateOf(file: string): "empty" | "own" | "stale" | "unmarked"
   if (page.length < pageSize) return "empty";
   const [, base] = MARK.exec(page.toString("latin1")) ?? [];
   if (base === undefined) return "unmarked";
-  const offset = (header.readUInt32BE(FIRST_FRAME_OFFSET) - 1) * pageSize;
-  return bytesAt(file, offset, pageSize).includes(base) ? "own" : "stale";
+  const [mark] = MARK.exec(pageOf(file, header.readUInt32BE(FIRST_FRAME_OFFSET), pageSize)) ?? [];
+  // A VACUUM in this WAL may have moved the mark. Deleting the WAL would then leave half of its pages in the file.
+  if (mark === undefined) return "unmarked";
+  return mark.includes(base) ? "own" : "stale";
 }
 
 /** Returns the page numbers in all frames, also in invalid ones. SQLite has no locks on the WAL, so it may be open. */
@@ -61,7 +74,7 @@ export function pagesInWal(file: string, pageSize: number): Set<number> {
   }
 }
 
-export function isInWalMode(file: string): boolean {
+export function isInWalMode(file: string | number): boolean {
   return bytesAt(file, READ_VERSION_OFFSET, 1)[0] === WAL_VERSION;
 }
 
@@ -88,12 +101,16 @@ export function copyArchive(file: string, copy: string): boolean {
   return version() === before;
 }
 
-function bytesAt(file: string, offset: number, length: number): Buffer {
+function pageOf(file: string | number, number: number, pageSize: number): string {
+  return bytesAt(file, (number - 1) * pageSize, pageSize).toString("latin1");
+}
+
+function bytesAt(file: string | number, offset: number, length: number): Buffer {
   const bytes = Buffer.alloc(length);
-  const descriptor = openSync(file, "r");
+  const descriptor = typeof file === "number" ? file : openSync(file, "r");
   try {
     return bytes.subarray(0, readSync(descriptor, bytes, 0, length, offset));
   } finally {
-    closeSync(descriptor);
+    if (descriptor !== file) closeSync(descriptor);
   }
 }

@@ -17,7 +17,8 @@ type Layout = { readonly page_size: number; readonly page_count: number; readonl
 
 /**
  * Zeroes the unused space of the pages that the WAL has changed, which no query reads. Call it after a complete
- * checkpoint and before the WAL is emptied, so that SQLite repairs a page that a power cut tears.
+ * checkpoint and before the WAL is emptied, so that SQLite repairs a page that a power cut tears. No other program may
+ * write the file meanwhile.
  */
 export function clearUnusedSpace(database: Database, file: string, descriptor: number): void {
   const layout = database.get<Layout>("SELECT * FROM pragma_page_size, pragma_page_count, pragma_auto_vacuum")!;

@@ -155,16 +155,53 @@ systemTest("an unmarked WAL that does not fit a copy is refused, and neither fil
   assertEquals([main, wal], [copies.plainCopy, crashes.unmarked["-wal"]]);
 });
 
-systemTest("a follower writes nothing into a copy that overwrites its file", () => {
-  const { vacuumedCopy } = endings().copies;
+systemTest("a follower writes nothing into a copy that overwrites its file, even if its WAL has commits", () => {
+  for (const copy of Object.values(endings().copies)) {
+    for (const isWalEmpty of [true, false]) {
+      using archive = new SampleArchive();
+      archive.list({ k: "other" });
+      {
+        using _query = isWalEmpty ? null : beginQuery(archive.path);
+        archive.write({ k: "another" });
+      }
+      Deno.writeFileSync(archive.path, copy);
+      assertThrows(() => archive.write({ k: "more" }), ReportedError, "was moved, deleted or replaced");
+      archive.writer[Symbol.dispose]();
+      assertEquals(filesOf(archive)[""], copy);
+      assertEquals(archive.read(), itemsOf({ k: "first" }));
+    }
+  }
+});
+
+systemTest("a follower goes on after another program has touched, checkpointed or vacuumed its archive", () => {
   using archive = new SampleArchive();
-  archive.list({ k: "other" });
-  Deno.writeFileSync(archive.path, vacuumedCopy);
-  // The file system's clock may not have moved since the commit.
+  archive.list({ k: "first" });
+  const other = new DatabaseSync(archive.path);
   Deno.utimeSync(archive.path, 1, 1);
-  assertThrows(() => archive.write({ k: "more" }), ReportedError, "was moved, deleted or replaced");
+  archive.write({ k: "second" });
+  for (const sql of ["VACUUM; PRAGMA wal_checkpoint", "VACUUM"]) {
+    other.exec(sql);
+    archive.write({ k: sql });
+  }
+  archive.write({ k: "last" });
+  other.close();
   archive.writer[Symbol.dispose]();
-  assertEquals(filesOf(archive), { "": vacuumedCopy });
+  assertEquals([archive.read(), Object.keys(filesOf(archive))], [LAST, [""]]);
+  assertEquals(archive.query("PRAGMA integrity_check"), [["ok"]]);
+});
+
+systemTest("a WAL is kept after a crash within the checkpoint of a VACUUM that has moved its mark", () => {
+  using crashed = archiveWith(endings().crashes.beforeCheckpoint);
+  const other = new DatabaseSync(crashed.path);
+  other.exec("VACUUM");
+  const before = filesOf(crashed);
+  other.close();
+  const torn = before[""]!.slice();
+  // The first page is the only one that the checkpoint has not written.
+  torn.set(filesOf(crashed)[""]!.subarray(4096), 4096);
+  using archive = archiveWith({ ...before, "": torn });
+  archive.open()[Symbol.dispose]();
+  assertEquals([archive.read(), archive.query("PRAGMA integrity_check")], [LAST, [["ok"]]]);
 });
 
 systemTest("a follower replaces the side files of another user's query", () => {
