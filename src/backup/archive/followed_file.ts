@@ -52,6 +52,10 @@ export class FollowedFile implements Disposable {
   #fileHadBase = false;
   /** SQLite's `data_version` before the last checkpoint. */
   #dataVersion = 0;
+  /** Copies of rows matter only once some are dropped. Until then, nothing but SQLite writes the file. */
+  #dropsData = false;
+  /** Where `clearUnusedSpace` continues its pass over the whole file. */
+  #nextPage = 1;
 
   /** Creates the archive if there is none. */
   constructor(private readonly path: string, private readonly warn: (text: string) => void) {
@@ -86,7 +90,8 @@ export class FollowedFile implements Disposable {
     this.database.exec("BEGIN IMMEDIATE");
   }
 
-  commit(): void {
+  commit(dropsData: boolean): void {
+    this.#dropsData ||= dropsData;
     this.#checkInPlace();
     this.database.exec("COMMIT");
     this.#checkpoint();
@@ -167,13 +172,11 @@ export class FollowedFile implements Disposable {
   /** Empties the WAL unless a query needs it. The file is then whole by itself, and dropped data is in neither. */
   #checkpoint(): void {
     const { database } = this;
-    this.#dataVersion = this.#readDataVersion();
+    const dataVersion = this.#readDataVersion();
+    if (dataVersion !== this.#dataVersion) [this.#dataVersion, this.#nextPage] = [dataVersion, 1];
     const { log, checkpointed } = database.get<{ log: number; checkpointed: number }>("PRAGMA wal_checkpoint")!;
     if (log >= 0 && log === checkpointed) {
-      // With the write lock, and no commit since the checkpoint, no other program can be writing the file.
-      database.exec("BEGIN IMMEDIATE");
-      if (!this.#hasOtherCommits()) clearUnusedSpace(database, this.#file, this.#descriptor);
-      database.exec("ROLLBACK");
+      if (this.#dropsData) this.#clearUnusedSpace();
       this.#withoutWaiting("PRAGMA wal_checkpoint(TRUNCATE)");
     }
     this.#base = database.get<Base>(READ_BASE, Number(sizeOf(`${this.#file}-wal`) === 0))!;
@@ -187,6 +190,15 @@ export class FollowedFile implements Disposable {
         if (side.mode !== mode) chmodSync(path, Number(mode & 0o777n));
       });
     }
+  }
+
+  #clearUnusedSpace(): void {
+    // With the write lock, and no commit since the checkpoint, no other program can be writing the file.
+    this.database.exec("BEGIN IMMEDIATE");
+    if (!this.#hasOtherCommits()) {
+      this.#nextPage = clearUnusedSpace(this.database, this.#file, this.#descriptor, this.#nextPage);
+    }
+    this.database.exec("ROLLBACK");
   }
 
   /** Waiting for a long query would hold up the follower, and could lock new queries out. */

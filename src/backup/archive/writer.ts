@@ -82,7 +82,7 @@ export class ArchiveWriter implements Disposable {
       }
       if (!versions.some(({ isLate }) => isLate)) this.#database.run(COMPLETE_UNTIL_NEXT_VERSION, id);
       const hasMore = retention !== undefined && prune(this.#database, retention, versions.length + PRUNING_LEAD);
-      this.#commit();
+      this.#commit(retention?.keepMs !== undefined);
       return hasMore;
     } catch (error) {
       throw this.#explained(error);
@@ -191,8 +191,8 @@ export class ArchiveWriter implements Disposable {
     );
   }
 
-  #commit(): void {
-    this.#file.commit();
+  #commit(dropsData = false): void {
+    this.#file.commit(dropsData);
     this.#readLast();
   }
 

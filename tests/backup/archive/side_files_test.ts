@@ -258,3 +258,23 @@ systemTest("no file has a dropped key or value once the queries have ended", () 
   assertEquals(archive.query("PRAGMA integrity_check"), [["ok"]]);
   assertEquals(archive.read().length, kept.size);
 });
+
+systemTest("a follower that prunes clears the copies of rows that a VACUUM has left", () => {
+  for (const isFollowed of [true, false]) {
+    using archive = new SampleArchive();
+    const keys = Array.from({ length: 3000 }, (_, id) => `<key ${id}>`);
+    archive.list(Object.fromEntries(keys.map((key) => [key, "value"])));
+    archive.prune(archive.time);
+    archive.prune(archive.time);
+    if (!isFollowed) archive.writer[Symbol.dispose]();
+    const other = new DatabaseSync(archive.path);
+    other.exec("VACUUM");
+    other.close();
+    if (!isFollowed) archive.writer = archive.open();
+    archive.prune(archive.time);
+    // A key is twice in its row, and once in the index. Dropping it would leave any further copy.
+    const text = Buffer.from(filesOf(archive)[""]!).toString("latin1");
+    assertEquals(text.match(/<key \d+>/g)!.length, 3 * keys.length);
+    assertEquals(archive.query("PRAGMA integrity_check"), [["ok"]]);
+  }
+});
