@@ -86,22 +86,25 @@ export function changesAfter(until: ArchivedBackup, { collection, fields }: Merg
 }
 
 /**
- * Returns the items of a point, each replaced by its last version up to `until` in which the field is not wrong. So a
- * correct write between the point and the mistake is not lost.
+ * Returns the items of a point whose fields can be put back. One that was deleted up to `until` is left out, because
+ * its key may belong to another item now. With `wrong`, each is replaced by its last version in which the field is not
+ * wrong, so that a correct write between the point and the mistake is not lost.
  */
-export function beforeWrongValue(
+export function sourcesOfFields(
   backup: ArchivedBackup,
   until: ArchivedBackup | null,
   { collection, fields = [], wrong }: MergeOptions,
 ): Spooled {
-  const spool = new Spool<readonly [key: string, value: string]>();
+  const spool = new Spool<readonly [key: string, value: string | null]>();
+  const isCorrect = (value: string): boolean =>
+    wrong !== undefined && JSON.stringify(membersOf(value)?.get(fields[0]!)) !== wrong;
   for (const { key, value } of backup.items()) spool.add([key, value]);
   readArchive(backup.source, (database) => {
     for (const [key, value] of versionsBetween(database, collection, backup.point.position, until?.point.position)) {
-      if (value !== null && JSON.stringify(membersOf(value)?.get(fields[0]!)) !== wrong) spool.add([key, value]);
+      if (value === null || isCorrect(value)) spool.add([key, value]);
     }
   });
-  const items = () => spool.latest().map(([key, value]) => ({ key, value }));
+  const items = () => spool.latest().flatMap(([key, value]) => value === null ? [] : [{ key, value }]);
   return { items, [Symbol.dispose]: () => spool[Symbol.dispose]() };
 }
 

@@ -59,6 +59,9 @@ export const restore: Command = command({
   using backup: Backup = archived ??
     readAs(await inputOf(terminal, given.FILE, "the backup", advice), exportFormat, load);
   if (merge !== null) {
+    if (archived !== null && given.at === undefined) {
+      throw new UsageError("--collection needs --at with an archive, whose latest point has the mistake too");
+    }
     using until = given.until === undefined ? null : readIfArchive(given.FILE, given.until, load);
     if (until !== null && until.point.position < archived!.point.position) {
       throw new UsageError("--until is before the point that is restored: name the start of the mistake with --at");

@@ -35,12 +35,6 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
   await update(["changed", { taxPercent: 7 }], ["new", {}]);
   await update(...["acme", "changed", "racing", odd].map((id): [string, object] => [id, { taxPercent: 0 }]));
   await update(["acme", { status: "past_due" }]);
-  // A restore of another moment, and its undoing, leave a deletion in the history.
-  const key = "_machine/orgs/changed";
-  const item = await cluster.run(0, ["kv", "get", key]);
-  await cluster.run(0, ["kv", "del", "--repair", key]);
-  await cluster.run(0, ["kv", "put", "--repair", key, item, "--expect-none"]);
-  await update();
 
   const guide = Deno.readTextFileSync(new URL("../../src/docs/guides/archive.md", import.meta.url))
     .replace(/2027-02-01[T ]08:10/g, release);
@@ -54,8 +48,7 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
   };
   assertMatch(await run(age), /^\d+\.\d\n$/);
   assertMatch(await run(questions), /^acme\|acme@example.com\n(\d+ \S+ put .*\n){3}$/);
-  // The follower may lag, so the query can show an item that has changed since.
-  await follower[Symbol.asyncDispose]();
+  // The archive may still lack this write when the repair begins.
   await billing.do("update", ["racing", { status: "closed" }]);
   assertMatch(await run(repair), /^(would replace _machine.*: taxPercent 0 -> (7|19)\n){4}dry run.*wrote 4 keys/s);
   const expected = ["acme past_due 19", "changed active 7", "exempt active 0", "new active 0", `${odd} active 19`];

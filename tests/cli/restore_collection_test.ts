@@ -135,6 +135,44 @@ systemTest("restore --until keeps what has changed again, even back to the mista
   assertEquals(await planned("--overwrite"), ["rewritten"]);
 });
 
+systemTest("restore --fields keeps an item that has taken the key of a deleted one", async () => {
+  await using app = await billing();
+  const path = `${app.servers.directory}/archive.db`;
+  await using follower = follow(await app.servers.client(), path);
+  await follower.caughtUp();
+  await app.set({ a: { tax: 19 }, reused: { tax: 19 } });
+  const release = `r${await follower.caughtUp()}`;
+  await app.set({ a: { tax: 0 }, reused: null });
+  await app.set({ reused: { tax: 0 } });
+  await follower.caughtUp();
+  for (const flags of [["--wrong", "0"], []]) {
+    await app.run(0, ["restore", path, "--collection", "orgs", "--fields", "tax", "--at", release, ...flags]);
+    assertEquals(await app.all(), { a: { tax: 19 }, reused: { tax: 0 } });
+  }
+});
+
+systemTest("restore --wrong and --until wait for an archive that is behind, and --at is required", async () => {
+  await using app = await billing();
+  const path = `${app.servers.directory}/archive.db`;
+  await app.set({ a: { tax: 19 } });
+  let release: string;
+  {
+    await using follower = follow(await app.servers.client(), path);
+    release = `r${await follower.caughtUp()}`;
+  }
+  for (const tax of [7, 0]) await app.set({ a: { tax } });
+  const undo = (code: number, ...flags: string[]) =>
+    app.run(code, ["restore", path, "--collection", "orgs", "--fields", "tax", ...flags]);
+  assertStringIncludes(await undo(2), "needs --at");
+  for (const flags of [["--wrong", "0"], ["--until", "latest"]]) {
+    assertStringIncludes(await undo(2, "--at", release, "--timeout", "1", ...flags), "Start its follower");
+  }
+  assertStringIncludes(await undo(0, "--at", release, "--wrong", "0", "--force", "--dry-run"), "tax 0 -> 19");
+  await using _follower = follow(await app.servers.client(), path);
+  await undo(0, "--at", release, "--wrong", "0");
+  assertEquals(await app.all(), { a: { tax: 7 } });
+});
+
 systemTest(
   "restore --collection skips the items that break a schema or a unique index, and restores the rest",
   async () => {

@@ -1,16 +1,18 @@
 // What `restore --collection` does.
 import { aligned } from "../../backup/aligned.ts";
+import { readArchive } from "../../backup/archive/database.ts";
+import { describePoint, PointFinder } from "../../backup/archive/points.ts";
 import type { ArchivedBackup } from "../../backup/archive/reader.ts";
 import {
-  beforeWrongValue,
   changesAfter,
   decide,
   describeDifference,
   type MergeOptions,
+  sourcesOfFields,
   type Texts,
 } from "../../backup/collection_changes.ts";
 import { Reverter } from "../../backup/collection_restore.ts";
-import type { Backup, Item } from "../../backup/item.ts";
+import type { Backup, Item, Origin } from "../../backup/item.ts";
 import { firstMachineItem, machineOf } from "../../backup/machine_header.ts";
 import type { Change } from "../../backup/plan.ts";
 import { orThrow, ReadError } from "../../backup/store_contents.ts";
@@ -22,8 +24,10 @@ import { parseLayout } from "../../machine/deploys/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { rightToCollection } from "../../machine/run/key_counts.ts";
 import { membersOf, type Reversion } from "../../machine/run/revert.ts";
+import { revisionAt } from "../../store/steps.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
 import { type Given, refuseSeveral, timeoutMs } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -35,6 +39,8 @@ export const COLLECTION_OPTIONS = {
   "until POINT": "with --collection and an archive: keep what was changed after this point",
   "wrong JSON": "with one field: replace only this value, with the last other one since the point",
 } as const;
+
+const POLL_MS = 200;
 
 type Options = Given<{ options: typeof COLLECTION_OPTIONS & typeof LOAD_OPTIONS }> & { readonly delete: boolean };
 
@@ -77,11 +83,13 @@ export async function restoreCollection(
     let hasSent = false;
     try {
       const header = await checkedHeader(client, call, until ? [earlier, until] : [earlier], given.force);
-      using correct = options.wrong !== undefined && "point" in earlier
-        ? beforeWrongValue(earlier, until, options)
-        : null;
-      using later = until && changesAfter(until, options);
       using stored = await copyStore(client, { ...call, prefix }, { onProgress: load.onProgress, retrying: load.warn });
+      const archived = "point" in earlier ? earlier : null;
+      if (archived && (until !== null || options.wrong !== undefined) && !given.force) {
+        await awaitVersions(archived, stored.origin, call.timeoutMs);
+      }
+      using correct = archived && options.fields && sourcesOfFields(archived, until, options);
+      using later = until && changesAfter(until, options);
       checkNames([earlier, stored].map((source) => () => itemsOf(source)), options.collection, options.fields ?? []);
       const reverter = new Reverter(client, header, call, {
         reverted: (item) => report.settled(changeOf(item)),
@@ -150,6 +158,22 @@ async function checkedHeader(
     );
   }
   return header;
+}
+
+/** Waits until the archive has every version from its point to the copy. A missing one may be a write to keep. */
+async function awaitVersions({ source, point }: ArchivedBackup, copy: Origin, timeoutMs: number): Promise<void> {
+  for (const endMs = performance.now() + timeoutMs;; await sleep(POLL_MS)) {
+    const { id, cluster_id, last } = readArchive(source, (file) => new PointFinder(file, () => {}).periods.at(-1)!);
+    const isUnbroken = id === point.period && cluster_id === copy.cluster_id;
+    if (isUnbroken && last.last_revision >= revisionAt(copy.instance!) - 1) return;
+    if (isUnbroken && performance.now() < endMs) continue;
+    const [problem, advice] = isUnbroken
+      ? [`ends at ${describePoint(last)}`, "Start its follower, or add"]
+      : ["has a gap after that point, or is of another cluster", "Add"];
+    throw new ConfigurationError(
+      `${source} ${problem}, so it may lack writes that must be kept. ${advice} --force to go by the versions that it has.`,
+    );
+  }
 }
 
 /** A misspelt name would otherwise look like a success with nothing to do. */
