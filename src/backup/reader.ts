@@ -132,11 +132,7 @@ class BackupDocument {
   }
 
   checkFields(warn: (text: string) => void): Origin {
-    if (this.#isFlat) {
-      // It has lost its `values`, and its other fields would be blamed for being no strings.
-      if (this.hasChecksum) throw new ConfigurationError(describeMismatch(this.source));
-      return {};
-    }
+    if (this.#isFlat) return {};
     const origin: Draft<Origin> = {};
     for (const [name, { line, value, object }] of this.#fields) {
       const ignore = (problem: string) => warn(this.#warning(name, line, problem));
@@ -164,6 +160,8 @@ class BackupDocument {
   /** Joins the sections. Throws at an invalid member. */
   *items(warn?: (text: string) => void): Generator<Item, void> {
     const isFlat = this.#isFlat;
+    // Such a backup has lost its `values`. The checksum reports that, where its fields would be blamed for their types.
+    if (isFlat && this.hasChecksum) return;
     const objects = [0, ...isFlat ? [] : SECTIONS.map((name) => this.#fields.get(name)?.object)];
     const unnamed = isFlat ? null : this.#fields.get("value")?.value;
     // Start with the empty key, so that the unnamed value is yielded even if no member has the empty name.

@@ -62,7 +62,7 @@ export const restore: Command = command({
     if (archived !== null && given.at === undefined) {
       throw new UsageError("--collection needs --at with an archive, whose latest point has the mistake too");
     }
-    using until = given.until === undefined ? null : readIfArchive(given.FILE, given.until, load);
+    using until = given.until === undefined ? null : readIfArchive(given.FILE, given.until, load, "--until");
     if (until !== null && until.point.position < archived!.point.position) {
       throw new UsageError("--until is before the point that is restored: name the start of the mistake with --at");
     }

@@ -50,7 +50,10 @@ longTest("the guide to archives repairs the overwritten fields, and loses no lat
   assertMatch(await run(questions), /^acme\|acme@example.com\n(\d+ \S+ put .*\n){3}$/);
   // The archive may still lack this write when the repair begins.
   await billing.do("update", ["racing", { status: "closed" }]);
-  assertMatch(await run(repair), /^(would replace _machine.*: taxPercent 0 -> (7|19)\n){4}dry run.*wrote 4 keys/s);
+  assertMatch(
+    (await run(repair)).replace("would keep _machine/orgs/new\n", ""),
+    /^(would replace _machine.*: taxPercent 0 -> (7|19)\n){4}dry run.*wrote 4 keys/s,
+  );
   const expected = ["acme past_due 19", "changed active 7", "exempt active 0", "new active 0", `${odd} active 19`];
   assertEquals(await billing.ask("all"), [...expected, "racing closed 19"]);
   assertMatch(await run(restore), /is an intact archive.*would delete _machine\/orgs\/new/s);

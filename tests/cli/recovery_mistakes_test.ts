@@ -184,7 +184,7 @@ systemTest("recover refuses the export of a prefix", async () => {
   Deno.writeTextFileSync(file, JSON.stringify({ cluster: "test", prefix: "k", instance: 7, values: { k: "v" } }));
   const { code, noted } = await paxos(["recover", "A", "--from", file, ...configure(servers)]);
   assertEquals(code, 2);
-  assertStringIncludes(noted.join(), "only the keys that begin with k");
+  assertStringIncludes(noted.join(), `error: Cannot load ${file}: it has only the keys that begin with k`);
 });
 
 longTest("state on a tmpfs is a notice in the log, status and doctor, and changes no exit code", async () => {

@@ -109,6 +109,7 @@ systemTest("restore --until and --wrong keep the later writes of the same field"
     "new: tax 0 -> 3",
   ]);
   assertStringIncludes(await undo(2, "--at", fix, "--until", release), "--until is before");
+  assertMatch(await undo(2, "--at", release, "--until", "2100-01-01 00:00Z"), /nearest point: --until \d/);
   await undo(0, "--at", release, "--until", fix, "--wrong", "0");
   const taxes = Object.entries({ a: 19, exempt: 0, fixed: 20, moved: 7, new: 3, valid: 8 });
   assertEquals(await app.all(), Object.fromEntries(taxes.map(([id, tax]) => [id, { tax }])));

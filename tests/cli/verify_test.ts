@@ -35,6 +35,7 @@ systemTest("verify notices a flipped bit or a truncation at every position", asy
 
 systemTest("verify exits with 1 for a changed file, and with 2 for an oversized value or other JSON", async () => {
   assertEquals((await verify(SAVED.replace("é", "e"))).code, 1);
+  assertEquals((await verify(SAVED.replace('"values"', '"valuez"'))).code, 1);
   for (const file of [SAVED.replace("é", "e".repeat(3e6)), "{}", "[]", '{"error":"Access Denied"}', '{"values":{}}']) {
     assertEquals((await verify(file)).code, 2);
   }

@@ -58,7 +58,12 @@ export function describePoint({ revision, time }: Pick<Point, "revision" | "time
 export class PointFinder {
   readonly periods: readonly PeriodSpan[];
 
-  constructor(private readonly database: Database, private readonly warn: (text: string) => void) {
+  /** The errors advise values for `option`. */
+  constructor(
+    private readonly database: Database,
+    private readonly warn: (text: string) => void,
+    private readonly option: string = "--at",
+  ) {
     this.periods = periodsOf(database);
     if (this.periods.length === 0) this.#refuse("has no point yet. Wait until its follower has listed the store");
   }
@@ -88,7 +93,7 @@ export class PointFinder {
     const before = this.#lastWhere("position < ? AND id < ?", closedAt.position, point.id + 1);
     const clusterOf = ({ period }: Point) => this.periods.find(({ id }) => id === period)!.cluster_id;
     if (before === undefined || clusterOf(before) !== clusterOf(point)) {
-      this.#refuse("has no point of that cluster from before that restore. Name another point with --at");
+      this.#refuse(`has no point of that cluster from before that restore. Name another point with ${this.option}`);
     }
     return this.#beforeRestore(this.#extended(before, "revision", closedAt.revision - 1), false);
   }
@@ -137,7 +142,7 @@ export class PointFinder {
   #refuseTime(time: number, why: string, nearest: readonly Point[]): never {
     const choices = nearest.slice(0, MAX_CHOICES).map((point) => {
       const until = point.complete_at > point.time ? `, unchanged until ${formatTime(point.complete_at)}` : "";
-      return `--at ${point.revision}/${point.period} (of ${formatTime(point.time)}${until})`;
+      return `${this.option} ${point.revision}/${point.period} (of ${formatTime(point.time)}${until})`;
     });
     this.#refuse(
       `lacks the exact state at ${formatTime(time)}: ${why}. Name the nearest point: ${choices.join(", or ")}`,
@@ -150,7 +155,7 @@ export class PointFinder {
     );
     if (found.length > 1) {
       const choices = found.map(({ id, first }) => `${revision}/${id} for the period from ${formatTime(first.time)}`);
-      this.#refuse(`has revision ${revision} from several clusters. Use --at ${choices.join(", or ")}`);
+      this.#refuse(`has revision ${revision} from several clusters. Use ${this.option} ${choices.join(", or ")}`);
     }
     if (found.length === 0) {
       const ranges = this.periods.slice(-MAX_CHOICES).map(({ first, last }) =>

@@ -18,15 +18,20 @@ const AT_POSITION = `
 
 /**
  * Returns the point of an archive for `at`, and says which it is; `null` if the file is no SQLite file. Throws a
- * `ReportedError` with exit code 2.
+ * `ReportedError` with exit code 2, which names `option` as the source of `at`.
  */
-export function readIfArchive(path: string, at: string | undefined, options: ReadOptions): ArchivedBackup | null {
+export function readIfArchive(
+  path: string,
+  at: string | undefined,
+  options: ReadOptions,
+  option?: string,
+): ArchivedBackup | null {
   if (!isDatabase(path)) {
     if (at === undefined) return null;
     throw notAnArchive(path, "a point");
   }
   return readArchive(path, (database) => {
-    const point = new PointFinder(database, options.warn).find(at, Date.now());
+    const point = new PointFinder(database, options.warn, option).find(at, Date.now());
     const backup = backupAt(database, point, options.onProgress);
     const which = at === undefined ? ", the latest point; --at selects an earlier one" : "";
     options.warn(`using ${describePoint(point)} from ${path}, with ${counted(backup.count, "value")}${which}`);

@@ -171,7 +171,7 @@ export class LoadCommand implements ReadOptions, Disposable {
           warn(`the items are written, but ${objection}`);
           return EXIT.no;
         }
-        if (isComplete && success !== undefined) this.#print(success(plan.items));
+        if (isComplete && success !== undefined) this.#print(success(source.count));
         return report.code;
       } catch (error) {
         if (!(error instanceof ReadError)) throw error;

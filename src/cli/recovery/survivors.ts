@@ -112,17 +112,19 @@ export function readSurvivor(
     info?.isFifo || size > MAX_STATE_FILE_BYTES ? "it is too large or a pipe" : stateAt(path, search);
   // A state file is read whole, so a large file is first tried as a backup.
   let state = size > MAX_FILE_BYTES ? null : asState();
-  if (state === null || typeof state === "string") {
-    try {
-      const input = fileInput(path, "the backup", "Name a state file or a backup");
-      return survivorFrom(readAs(input, "paxos", search), writtenAt, search);
-    } catch (error) {
-      if (!(error instanceof ConfigurationError)) throw error;
-      if (typeof (state ??= asState()) === "string") {
-        throw new ConfigurationError(`${path} is no state file (${state}), and no backup: ${error.message}`);
-      }
-    }
+  if (state !== null && typeof state !== "string") return completeState(state, path, search);
+  let backup: Backup;
+  try {
+    backup = readAs(fileInput(path, "the backup", "Name a state file or a backup"), "paxos", search);
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error;
+    if (typeof (state ??= asState()) !== "string") return completeState(state, path, search);
+    throw new ConfigurationError(`${path} is no state file (${state}), and no backup: ${error.message}`);
   }
+  return survivorFrom(backup, writtenAt, search);
+}
+
+function completeState(state: FoundFile, path: string, search: Search): FoundFile {
   const damage = damageOf(state, search);
   if (damage === null) return state;
   throw new ConfigurationError(
