@@ -40,7 +40,8 @@ export const verify: Command = command({
   const input = await inputOf(terminal, file, "the backup", advice);
   using backup = readAs(input, exportFormat, { warn, onProgress: progress.report, acceptsMismatch: true });
   const { peer, origin: { cluster, instance, prefix } } = backup;
-  if (peer ? backup.count === 0 : cluster === undefined || instance === undefined) {
+  const isIncomplete = peer ? backup.count === 0 : cluster === undefined || instance === undefined;
+  if (isIncomplete && backup.isIntact !== false) {
     const lacking = peer ? "keys" : '"cluster", "instance" or "values"';
     throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
   }
@@ -60,6 +61,7 @@ export const verify: Command = command({
     return code;
   }
   print(`${backup.source} ${verdict}`);
+  if (isIncomplete) return code;
   print(`holds: ${counted(backup.count, "value")}, ${bytes} bytes in a store`);
   const part = prefix ? `the prefix ${prefix}` : "the whole store";
   print(`from: ${peer ?? `${part} of cluster ${cluster} at instance ${instance}`}`);
