@@ -75,6 +75,7 @@ const SETUPS: Record<Exclude<DocumentedCode, `${"out_of" | "token"}_${string}`>,
   call_suspended: refused,
   checking_items: about("A"),
   clock_jump: about("A"),
+  closed_keys: about(null),
   credentials: having({
     credentials: { tokens: null, certificateExpiresMs: null, warnings: [{ text: "", next: "" }] },
   }),
