@@ -87,7 +87,7 @@ longTest(
     await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
     await cluster.start("B");
     const nodes = ["A > /dev/full", "C | true"].map((node) => shell(cluster, `paxos serve ${node}`));
-    await cluster.until("B", "all are members", ({ members }) => members.every(({ memory }) => memory !== null));
+    await cluster.founded(["A", "B", "C"]);
     assertEquals((await cluster.client.propose("x", { node: "C" })).outcome, "chosen");
     for (const name of ["A", "C"]) Deno.kill((await cluster.client.status(name))!.pid, "SIGTERM");
     const [full, closed] = await Promise.all(nodes);
