@@ -22,15 +22,15 @@ jobs:
           node-version: 22
       - run: .ci/run
 
-  # .ci/run has only a copy of the standard library, and our own declarations for it.
+  # .ci/run has only a copy of the standard library.
   plain-test:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
-      - run: npm install --global --no-fund --no-audit deno@2.9.6
+      - run: npm install --global --no-fund --no-audit deno@2.9.10
       - run: deno test
-      - run: deno check main.ts src tests/std
+      - run: deno check main.ts src
 
   smoke:
     strategy:
@@ -47,6 +47,6 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v5
-      - run: npm install --global --no-fund --no-audit deno@2.9.6
+      - run: npm install --global --no-fund --no-audit deno@2.9.10
       - run: deno task compile
       - run: tests/release/smoke.sh "dist/${{ matrix.file }}"

@@ -10,7 +10,7 @@ systemTest("the benchmarks, fault tests and other scripts in tests/ type-check",
     .map((path) => `tests/${path}`)
     // The recorded programs are frozen, and have a check of their own.
     .filter((path) => path.endsWith(".ts") && !path.endsWith("_test.ts") && !/^tests\/promises\/.*\//.test(path));
-  const args = ["check", "--quiet", "--import-map=tests/std/import_map.json", ...scripts];
+  const args = ["check", "--quiet", "--import-map=src/npm_import_map.json", ...scripts];
   const { success, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: ROOT }).output();
   assert(success, new TextDecoder().decode(stderr));
 });

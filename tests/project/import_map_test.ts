@@ -7,7 +7,6 @@ import { selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import typedMap from "../std/import_map.json" with { type: "json" };
 import { documents, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
@@ -40,30 +39,15 @@ Deno.test("each import map resolves itself, the package's exports and the import
 
 Deno.test("every installation gets the same version of js-yaml", () => {
   // The alias keeps npm from resolving the name to a project's own js-yaml, which may have another version.
-  const pinned = [map.imports["js-yaml"], typedMap.imports["js-yaml"], npm.peerDependencies["paxos-js-yaml"]];
-  const specifier = "npm:js-yaml@5.6.1";
+  const pinned = [map.imports["js-yaml"], npm.peerDependencies["paxos-js-yaml"]];
+  const specifier = "npm:js-yaml@5.7.1";
   assertEquals(new Set([...pinned, deno.scopes["./tests/"]["js-yaml"]]), new Set([specifier]));
   for (const { imports } of [globalMap, localMap]) assert(imports[specifier].includes("/paxos-js-yaml/"));
 });
 
-Deno.test("the typed import map leads each standard module through tests/std to the npm copy", () => {
-  const entries = (imports: Record<string, string>) =>
-    Object.entries(imports).filter(([name]) => name.startsWith("@std/"));
-  const declared = entries(typedMap.imports).filter(([, target]) => target.startsWith("./"));
-  assertEquals(declared.map(([name]) => name), entries(deno.imports).map(([name]) => name));
-  assertEquals(entries(typedMap.scopes["./"]), entries(map.imports));
-});
-
-Deno.test("deno.json and both import maps pin the same versions of the packages that only tests use", () => {
+Deno.test("deno.json and the import map pin the same versions of the packages that only tests use", () => {
   for (const [name, target] of Object.entries(deno.scopes["./tests/"])) {
     assertEquals(Reflect.get(map.imports, name), target);
-    assertEquals(Reflect.get(typedMap.imports, name), target);
-  }
-});
-
-systemTest("each export of tests/std states its type, because it would otherwise be `any`", () => {
-  for (const target of Object.values(typedMap.imports).filter((target) => target.startsWith("./"))) {
-    assertEquals(read(`tests/std/${target}`).text.match(/^export (?!const \w+: ).*/gm), null, target);
   }
 });
 
@@ -75,14 +59,13 @@ systemTest("package.json, the documents and the release workflow pin the Deno ve
   }
 });
 
-Deno.test("tasks use the npm import map, or the typed one to check types, unless they need JSR anyway", () => {
+Deno.test("tasks use the npm import map, unless they need JSR anyway", () => {
   const { compile, release, ...others } = deno.tasks;
   for (const { command } of [compile, release]) assert(!command.includes("--import-map"), command);
   for (const [name, task] of Object.entries(others)) {
     for (const command of task.command.split("&&")) {
       const loads = /^\s*deno (run|test|check|doc|compile) /.test(command);
-      const path = command.includes("deno check ") ? "tests/std/import_map.json" : "src/npm_import_map.json";
-      assertEquals(command.includes(`--import-map=${path}`), loads, `${name}: ${command}`);
+      assertEquals(command.includes("--import-map=src/npm_import_map.json"), loads, `${name}: ${command}`);
     }
   }
 });

@@ -118,9 +118,9 @@ const NODE_FILES = /^src\/(mod\.ts|node\/(?!(ports|clock)\.ts))/;
 const USES_NODE_MODULES =
   /^src\/(system|backup|cli|server\/(host|user_code|credentials|logs|http\/(connections|page_sources)))\b/;
 
-/** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
+/** Each package is imported by one file, so that it is easy to replace. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  "src/backup/import/yaml_parser.ts": ["npm:js-yaml@5.6.1"],
+  "src/backup/import/yaml_parser.ts": ["npm:js-yaml@5.7.1"],
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
   // The starter files are copied into a user's project.
   "src/learn/exercises/starters/1_acceptor.ts": ["@paxos/paxos/core"],

@@ -50,7 +50,7 @@ longTest("a project that links the checkout keeps its imports in tests and --nod
   const deno = project(directory.path, 2);
   // `npm install zod` leaves this file, and by default Deno then looks for all npm packages in node_modules.
   // The guide also installs the types of Node.js, which then replace Deno's own in the check of the linked source.
-  const dependencies = { "@types/node": "26.6.12" };
+  const dependencies = { "@types/node": "26.6.13" };
   Deno.writeTextFileSync(`${directory.path}/package.json`, JSON.stringify({ dependencies }));
   await deno("test --allow-net=127.0.0.1 --allow-read --allow-write");
   assertStringIncludes(await deno("task paxos sim --node count.ts --seeds 1"), "no rule was broken");

@@ -4,11 +4,11 @@
 // The specifier is written out, because an npm package among the `imports` of deno.json makes `deno task` undo `nohup`,
 // and a project that links this checkout ignores its `scopes`.
 // deno-lint-ignore-file no-import-prefix
-import type * as Yaml from "npm:js-yaml@5.6.1";
+import type * as Yaml from "npm:js-yaml@5.7.1";
 import type { Collector } from "./collector.ts";
 
 // Deno installs no npm package by itself in a project that has a package.json. All other formats must still work there.
-const library: typeof Yaml | Error = await import("npm:js-yaml@5.6.1").catch((error: Error) => error);
+const library: typeof Yaml | Error = await import("npm:js-yaml@5.7.1").catch((error: Error) => error);
 
 /** The size of a file, and roughly that of all its aliases' values together. */
 export const MAX_YAML_UNITS = 4_000_000;

@@ -1,5 +1,4 @@
-// The only file that uses @std/path. Its types are written by hand, because the tasks use an untyped copy of the
-// package.
+// The only file that uses @std/path.
 //
 // Every command loads this file. The package root would add a Node module, and `@std/path/posix` three times as many
 // files.

@@ -119,7 +119,7 @@ longTest("a machine uses the imports and scopes of its deno.json, with an empty 
   await withProject({
     "deno.jsonc": '{ "importMap": "./map.json" } // A comment.',
     "map.json": {
-      imports: { "@/": "./lib/", one: "./absent.ts", std: "npm:deno-std@1.4.0", paths: "jsr:@std/path@1.1.6" },
+      imports: { "@/": "./lib/", one: "./absent.ts", std: "npm:deno-std@1.6.0", paths: "jsr:@std/path@1.1.6" },
       scopes: { "./lib/": { one: "./one.ts" } },
     },
     "one.ts": "export default 1;",

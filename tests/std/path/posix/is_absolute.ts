@@ -1,3 +1,0 @@
-import * as std from "@std/path/posix/is-absolute";
-
-export const isAbsolute: (path: string) => boolean = std.isAbsolute;
