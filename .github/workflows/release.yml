@@ -36,7 +36,7 @@ jobs:
           grep -F "## [${GITHUB_REF_NAME#v}] - " CHANGELOG.md
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: .ci/run
       - run: deno task package
       - uses: actions/upload-artifact@v6

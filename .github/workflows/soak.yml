@@ -18,6 +18,9 @@ jobs:
         with:
           # The upgrade test and the benchmarks take the previous release from its commit.
           fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       # Consul, Traefik, OpenTofu and Vault come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/soak

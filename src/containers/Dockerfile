@@ -1,5 +1,5 @@
 # In the root of the checkout: docker build -f src/containers/Dockerfile -t paxos:local .
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 COPY . /source
 # The first start bundles the client commands, and writes a launcher that needs no Node.js.
 RUN npm install --global --prefix /opt/paxos --install-links --no-audit --no-fund /source \

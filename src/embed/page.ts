@@ -9,7 +9,6 @@ import { HttpRouter } from "../server/http/http_router.ts";
 import { uiFiles } from "../server/http/ui_files.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
-import type { Resources } from "../system/platform/resources.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
 import { variableAt } from "../system/security/secret.ts";
 
@@ -68,7 +67,7 @@ export class Page {
   }
 
   /** Returns the page's URL. */
-  async start(observed: Server, configuration: ClusterConfiguration, resources: Resources): Promise<string> {
+  async start(observed: Server, configuration: ClusterConfiguration, resources: AsyncDisposableStack): Promise<string> {
     const { name, options: { httpHost }, warn } = this;
     const { tokens, certificate } = this.#credentials;
     const hosts = httpHost?.split(",").map((host) => host.trim()) ?? [];

@@ -48,7 +48,6 @@ import type { NodeEvent } from "../server/host/log.ts";
 import { contextWarning, withoutContext } from "../system/platform/async_context.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { platform } from "../system/platform/platform.ts";
-import { Resources } from "../system/platform/resources.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
 import { serverPlatform } from "../system/platform/server_platform.ts";
 import { clustersIn } from "../system/storage/state_store.ts";
@@ -123,7 +122,7 @@ const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { hos
  * fails.
  */
 export function runNode(options: RunOptions = {}): Promise<EmbeddedNode> {
-  return withoutContext(() => Resources.acquire((resources) => start(options, resources)));
+  return withoutContext(() => start(options));
 }
 
 function configurationOf(options: RunOptions): ClusterConfiguration {
@@ -152,7 +151,7 @@ function configurationOf(options: RunOptions): ClusterConfiguration {
   );
 }
 
-async function start(options: RunOptions, resources: Resources): Promise<EmbeddedNode> {
+async function start(options: RunOptions): Promise<EmbeddedNode> {
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   checkOptions(options);
   const { temporary: isTemporary = false, master = false, guardQueries = true } = options;
@@ -177,8 +176,9 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
         "give each node its own object, or give them the class.",
     );
   }
-  if (machine !== undefined) resources.adopt(machinesInUse.add(machine), () => machinesInUse.delete(machine));
-  const temporary = () => resources.adopt(temporaryDirectory("paxos-node-"), (made) => made[Symbol.dispose]()).path;
+  await using resources = new AsyncDisposableStack();
+  if (machine !== undefined) resources.adopt(machinesInUse.add(machine), () => void machinesInUse.delete(machine));
+  const temporary = () => resources.use(temporaryDirectory("paxos-node-")).path;
   const stateDir = options.stateDir ?? configuration.stateDir ??
     (isTemporary ? temporary() : defaultStateDir(platform.os, platform.env));
   let removal: string | null = null;
@@ -220,7 +220,7 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
     log: page?.observing(ownLog) ?? ownLog,
     credentials: page?.credentials,
   });
-  resources.adopt(server, async () => {
+  resources.defer(async () => {
     server.stop();
     await server.finished;
   });
@@ -238,7 +238,8 @@ async function start(options: RunOptions, resources: Resources): Promise<Embedde
   const notice = (change: string, text: string) => event({ kind: "notice", text, change });
   if (isObserved) new ClusterLog(server.node, notice).watchUntil(server.finished);
   let endReason: string | null = null;
-  const finished = server.finished.finally(() => resources.release());
+  const owned = resources.move();
+  const finished = server.finished.finally(() => owned.disposeAsync());
   server.finished.then((error) => {
     const unexpected = error?.message ?? removal;
     endReason = unexpected ?? "it was stopped";

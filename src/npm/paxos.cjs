@@ -99,10 +99,8 @@ function keepNohup(command) {
 }
 
 function run([program, ...args]) {
-  // Node.js 20 and Windows have no execve.
-  if (process.execve !== undefined && process.platform !== "win32") {
-    process.execve(program, [program, ...args], process.env);
-  }
+  // Windows has no execve.
+  if (process.platform !== "win32") process.execve(program, [program, ...args], process.env);
   const child = require("node:child_process").spawn(program, args, { stdio: "inherit" });
   child.on("error", ({ message }) => fail(`cannot start Deno: ${message}`));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {

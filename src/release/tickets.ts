@@ -26,7 +26,7 @@ function createProject(directory: string): void {
 
 function hasRecentNodeJs(): boolean {
   try {
-    const args = ["-e", "process.exit(process.features.typescript ? 0 : 1)"];
+    const args = ["-e", "process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)"];
     return new Deno.Command("node", { args }).outputSync().success;
   } catch {
     return false;
@@ -40,7 +40,7 @@ function fail(message: string, code = 1): never {
 
 const [startedIn = ".", target = DEFAULT_DIRECTORY, ...rest] = Deno.args;
 if (target.startsWith("-") || rest.length > 0) fail("Usage: deno task tickets [DIRECTORY]", 2);
-if (!hasRecentNodeJs()) fail("The ticket shop needs Node.js 22.18 or later: put it first on the PATH.");
+if (!hasRecentNodeJs()) fail("The ticket shop needs Node.js 26 or later: put it first on the PATH.");
 
 // A task runs in the root of the checkout, so deno.json passes the directory in which it was started.
 Deno.chdir(startedIn);

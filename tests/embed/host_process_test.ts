@@ -34,7 +34,7 @@ longTest("an embedded node works on Node.js", async (t) => {
     Deno.copyFileSync(new URL(file, import.meta.url), copy);
     await t.step(title, () => assertSucceeds(findNodeJs()!, copy, "@paxos/client", directory.path));
   }
-  // This selects the implementation of Node.js 22, whose internals later releases have changed.
+  // This selects the implementation with async hooks, whose internals change between releases.
   const flag = "--no-async-context-frame";
   const args = [flag, `${directory.path}/shared_process_program.mjs`, "@paxos/client", `${directory.path}/hooks`];
   Deno.mkdirSync(args.at(-1)!);

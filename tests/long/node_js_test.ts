@@ -73,7 +73,7 @@ systemTest("a state directory is locked across runtimes until its process is kil
   }
 }, { needs });
 
-systemTest("a node refuses to start without a working lock, on a taken port, and on Node.js 20", async () => {
+systemTest("a node refuses to start without a working lock, on a taken port, and on Node.js 24", async () => {
   await using project = await Project.create();
   const withPath = (path: string) => project.run(`PATH=${path} ${quoted(findNodeJs()!)} main.ts A 8001`, 1);
   assertMatch(await withPath("/nonexistent"), /StateError: Cannot lock .*flock.*install util-linux/);
@@ -85,7 +85,7 @@ systemTest("a node refuses to start without a working lock, on a taken port, and
   assertMatch(await project.run("node main.ts A 8002", 1), /NetworkError: Cannot listen .*Another process listens/);
 
   const oldest = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
-  await project.run(`npm install --no-bin-links ${oldest}@20.0.0`);
+  await project.run(`npm install --no-bin-links ${oldest}@24.0.0`);
   for (const load of ['import("@paxos/client/server")', 'Promise.resolve(require("@paxos/client/server"))']) {
     project.write(
       "old.cjs",
@@ -93,7 +93,7 @@ systemTest("a node refuses to start without a working lock, on a taken port, and
     );
     assertMatch(
       await project.run(`node_modules/${oldest}/bin/node old.cjs`),
-      /^A node cannot run on Node\.js 20\.0\.0: use/,
+      /^A node cannot run on Node\.js 24\.0\.0: use/,
     );
   }
 }, { needs });
@@ -214,13 +214,17 @@ systemTest("a node finds its files after the application has changed the working
   assertEquals(await withNode("node", body), "chosen null");
 }, { needs });
 
-systemTest("a node refuses writes before the heap is full, also with the young generation of Node.js 24", async () => {
-  const body = `for (let count = 0, write = {}; !write.reason; count++) {
+systemTest(
+  "a node refuses writes before the heap is full, also with the larger young generation of Node.js",
+  async () => {
+    const body = `for (let count = 0, write = {}; !write.reason; count++) {
       write = await node.client.kv.put(\`\${count}\`, \`\${count}\`.padEnd(100_000));
       if (write.reason) console.log(write.reason);
     }`;
-  assertMatch(await withNode("node --max-old-space-size=96 --max-semi-space-size=64", body), /is short of heap/);
-}, { needs });
+    assertMatch(await withNode("node --max-old-space-size=96 --max-semi-space-size=64", body), /is short of heap/);
+  },
+  { needs },
+);
 
 systemTest("clients that use up the descriptors are reported, and some are freed for the application", async () => {
   const flood = `for (let i = 0; i < 150; i++) net.connect(process.argv[1], "127.0.0.1").on("error", () => {})`;

@@ -7,18 +7,7 @@ import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { findNodeJs, NODE_JS } from "../support/node_js.ts";
 import { Servers } from "../support/servers.ts";
-import {
-  CLIENT,
-  fromGuide,
-  MAIL,
-  OLD_RUNTIME,
-  RELOAD,
-  ROUTE,
-  SERVICE,
-  SHOP,
-  testsFor,
-  VITE_CONFIG,
-} from "./node_tools_files.ts";
+import { CLIENT, fromGuide, RELOAD, ROUTE, SERVICE, SHOP, testsFor, VITE_CONFIG } from "./node_tools_files.ts";
 import { folder, output, removeFolder, root } from "./npm_folder.ts";
 
 Deno.test.afterAll(removeFolder);
@@ -53,7 +42,7 @@ systemTest("esbuild bundles every entry point, as CommonJS and as an ES module, 
 systemTest("Jest tests a machine and a node, and ends by itself", async () => {
   const compilerOptions = { module: "node16", target: "es2022", isolatedModules: true };
   const files = { "shop.test.ts": testsFor("jest"), "tsconfig.json": JSON.stringify({ compilerOptions }) };
-  const run = await projectWith("jest@30.5.2 ts-jest@29.4.16 typescript@5.9.3", files);
+  const run = await projectWith("jest@30.5.2 ts-jest@29.4.16 typescript@6.0.3", files);
   assertStringIncludes(await run("jest --preset=ts-jest --cacheDirectory=cache 2>&1"), "8 passed");
 }, { needs });
 
@@ -98,9 +87,4 @@ systemTest("the client works on Bun, with and without a secret, and over HTTPS",
   const certificate = { cert: Deno.readTextFileSync(pem("cert")), key: Deno.readTextFileSync(pem("key")) };
   await using http = await HttpCluster.start({ token: "t", certificate });
   await check({ urls: http.urls, token: "t", caFile: pem("cert") });
-}, { needs });
-
-systemTest("a machine, bound calls and a worker need nothing that Node.js 20 lacks", async () => {
-  const run = await projectWith("", { "mail.mjs": MAIL, "old.mjs": OLD_RUNTIME });
-  assertEquals(await run("node old.mjs"), "1\nann\n");
 }, { needs });

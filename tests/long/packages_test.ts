@@ -114,7 +114,7 @@ client.close();
     Deno.writeTextFileSync(`${project}/bank.ts`, BANK);
     const oldest = `${npm.engines.node.replace(">=", "")}.0.0`;
     const node = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
-    const packages = [`../${PACKAGES.client}`, "typescript@5.9.3", `${node}@${oldest}`];
+    const packages = [`../${PACKAGES.client}`, "typescript@7.1.2", `${node}@${oldest}`];
     await output(project, "npm", "install", ...packages);
     await output(project, "npx", "tsc", "--strict", "--module", "nodenext", "--target", "es2022", "program.ts");
     const runtime = `${project}/node_modules/${node}/bin/node`;
@@ -134,7 +134,7 @@ systemTest("the client's README works in a default npm project, with require, im
   await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { secretFile: `${project}/secret` } })));
   write("paxos.json", JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes, secretFile: "secret" }));
   await output(project, "npm", "init", "-y");
-  await output(project, "npm", "install", `../${PACKAGES.client}`, "typescript@5.9.3");
+  await output(project, "npm", "install", `../${PACKAGES.client}`, "typescript@7.1.2");
 
   const path = `${project}/node_modules/@paxos/client/README.md`;
   const [program, importLine] = blocksOf({ path, text: Deno.readTextFileSync(path) }, "js");

@@ -64,6 +64,7 @@ export class Volume implements FileSystem {
       tryLockSync: () => true,
       unlockSync() {},
       close() {},
+      [Symbol.dispose]() {},
     };
   }
 

@@ -1,4 +1,4 @@
-// A screenshot of the ticket shop on three Node.js processes, with a visitor at each. It needs Node.js 22.18 or later.
+// A screenshot of the ticket shop on three Node.js processes, with a visitor at each. It needs Node.js 26 or later.
 import type { Page } from "playwright-core";
 import { newContext } from "../learn/lab/browser.ts";
 import { Project, removeProjects } from "../support/tickets.ts";

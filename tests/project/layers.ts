@@ -158,11 +158,8 @@ const DENO_PLATFORM = [
 ];
 /** The members of `Deno` that exist only as types. */
 const DENO_TYPES = ["Addr", "NetAddr", "DatagramConn", "FileInfo", "OpenOptions", "FsFile", "SeekMode"];
-/** Features that Deno has and Node.js 22 lacks. */
-const NEWER_THAN_NODE = /^(using|(Async)?DisposableStack|SuppressedError|Temporal|Float16Array|reportError)$/;
-const NEWER_METHODS = /^((to|from|setFrom)(Hex|Base64)|try|escape|isError|sumPrecise|getOrInsert(Computed)?)$/;
-/** It tests for the methods before it calls them. */
-const HAS_FALLBACK = "src/client/kv/encoding.ts";
+/** Features that Deno has and Node.js 26 lacks. */
+const MISSING_IN_NODE = /^(reportError|sumPrecise)$/;
 /** An embedded node leaves signals, uncaught errors, globals and the exit to the application. */
 /** It listens for uncaught errors, but acts only on those that the node has thrown and logged. */
 const HANDLES_OWN_ERRORS = "src/system/platform/survivable_errors.ts";
@@ -260,8 +257,8 @@ function unportable(files: Files, imports: Imports): string[] {
       const isType = DENO_TYPES.includes(member) && next !== "." && before !== "instanceof";
       const problem = text === "Deno" && !isType && !DENO_PLATFORM.includes(path)
         ? "it uses Deno, but also runs on Node.js: go through the platform"
-        : NEWER_THAN_NODE.test(text) || (before === "." && NEWER_METHODS.test(text) && path !== HAS_FALLBACK)
-        ? `it uses ${text}, which Node.js 22 lacks`
+        : MISSING_IN_NODE.test(text)
+        ? `it uses ${text}, which Node.js 26 lacks`
         : path === HANDLES_OWN_ERRORS && (text === "addEventListener" || /^(on|once)$/.test(member))
         ? null
         : (text === "process" && PROCESS_CONTROL.test(member)) || (text === "globalThis" && before !== "in") ||

@@ -170,7 +170,7 @@ Deno.test("the layer check rejects APIs that Node.js lacks, and process control,
     violations(new Map([["src/embed/run_node.ts", 'import "../system/storage/a.ts";'], [path, source]]));
   const wrong = {
     "it uses Deno": ["Deno.pid;", "const files = Deno;", "Deno.SeekMode.End;", "x instanceof Deno.FsFile;"],
-    "Node.js 22 lacks": ["await using x = y;", "new AsyncDisposableStack();", "bytes.toHex();", "Promise.try(f);"],
+    "Node.js 26 lacks": ["reportError(x);", "Math.sumPrecise(x);"],
     "belongs to the application": [
       ...["process.exit(1);", 'process.on("SIGTERM", f);'],
       ...['addEventListener("unhandledrejection", f);', "globalThis.Iterator ??= x;"],

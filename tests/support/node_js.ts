@@ -3,14 +3,11 @@ import { delimiter } from "node:path";
 import * as packages from "../../src/release/packages.ts";
 import type { Requirement } from "../permissions.ts";
 
-/**
- * Returns the first `node` on the PATH that runs TypeScript files, as 22.18 and later do. The soak appends one from
- * conda-forge.
- */
+/** Returns the first `node` on the PATH of version 26 or later. CI may append one from conda-forge. */
 export function findNodeJs(): string | undefined {
   return (Deno.env.get("PATH") ?? "").split(delimiter).map((directory) => `${directory}/node`).find((path) => {
     try {
-      return new Deno.Command(path, { args: ["-e", "process.exit(process.features.typescript ? 0 : 1)"] })
+      return new Deno.Command(path, { args: ["-e", "process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1)"] })
         .outputSync().success;
     } catch {
       return false;
@@ -18,7 +15,7 @@ export function findNodeJs(): string | undefined {
   });
 }
 
-export const NODE_JS: Requirement = { name: "Node.js 22.18", isMet: () => findNodeJs() !== undefined };
+export const NODE_JS: Requirement = { name: "Node.js 26", isMet: () => findNodeJs() !== undefined };
 
 /** The module with which a release builds its packages. */
 export type Packager = typeof packages;

@@ -74,11 +74,8 @@ export class Database {
 
   /** `file` may be a copy of `path`. `setUp` runs before anything else reads it. */
   constructor(readonly path: string, { readOnly = false, file = path, setUp = "" } = {}) {
-    // An import would fail on older versions of Node.js, also in programs that never open an archive.
-    const sqlite = process.getBuiltinModule?.("node:sqlite");
-    if (!sqlite?.StatementSync?.prototype.iterate) {
-      throw new ConfigurationError(`Cannot open ${path}: archives need Node.js 22.13 or later. Upgrade Node.js.`);
-    }
+    // An import would load SQLite also in programs that never open an archive.
+    const sqlite = process.getBuiltinModule("node:sqlite");
     this.#connection = new sqlite.DatabaseSync(file, { readOnly });
     try {
       this.exec(`${setUp}; PRAGMA busy_timeout = ${BUSY_MS}; PRAGMA cache_size = -${CACHE_KB}`);

@@ -1,5 +1,5 @@
 // Argument parsing. One `Syntax` drives the parser, the usage line, the help and the completions.
-import * as std from "@std/cli/parse-args";
+import { parseArgs } from "@std/cli/parse-args";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../store/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 
@@ -109,7 +109,7 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
     options.filter(({ length }) => (length > 1) === takesValue).map(([name]) => name!)
   );
   const words = separate(args, valueOptions!, flags!, spellingsOf(syntax));
-  const parsed: Readonly<Record<string, readonly unknown[] | undefined>> = std.parseArgs(words.named, {
+  const parsed: Readonly<Record<string, readonly unknown[] | undefined>> = parseArgs(words.named, {
     string: valueOptions!,
     boolean: flags!,
     collect: options.map(([name]) => name!),

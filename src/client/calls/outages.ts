@@ -96,7 +96,8 @@ export class OutageMonitor {
   ): AsyncGenerator<T, void, void> {
     if (this.#isUnlimited) return start(options);
     const end = new AbortController();
-    return this.#limited(start({ ...options, signal: end.signal }), end, options);
+    const signal = options.signal ? AbortSignal.any([options.signal, end.signal]) : end.signal;
+    return this.#limited(start({ ...options, signal }), end, options);
   }
 
   async *#limited<T>(
@@ -104,10 +105,7 @@ export class OutageMonitor {
     end: AbortController,
     { node, signal }: WatchOptions,
   ): AsyncGenerator<T, void, void> {
-    // Node.js 20.0 has no `AbortSignal.any`.
-    const cancel = () => end.abort();
     const giveUp = (reason: string) => end.abort(new WatchRefusedError(`The watch has ended: ${reason}.`));
-    signal?.addEventListener("abort", cancel);
     try {
       while (!signal?.aborted) {
         const next = await events.next().finally(this.limit(node, giveUp));
@@ -116,7 +114,6 @@ export class OutageMonitor {
         yield next.value;
       }
     } finally {
-      signal?.removeEventListener("abort", cancel);
       await events.return();
     }
   }

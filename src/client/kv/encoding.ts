@@ -17,7 +17,7 @@ export function encodeValue(value: string | Uint8Array): { readonly value: strin
   const text = textOf(value);
   // JSON spells a control character with six bytes, so a megabyte of zeros fits only in base64.
   const isText = text !== null && (6 * value.length <= MAX_TEXT_BYTES || jsonBytes(text) <= MAX_TEXT_BYTES);
-  return isText ? { value: text } : { value: toBase64(value), binary: true };
+  return isText ? { value: text } : { value: value.toBase64(), binary: true };
 }
 
 /** Unlike `instanceof`, this also recognizes the bytes of another realm, as under Jest. */
@@ -39,19 +39,6 @@ export function entryOf(row: Row): KvEntry {
 export function entryWith(row: Row, encode: (text: string) => Uint8Array): KvEntry {
   const { key, value, revision, createRevision, instanceNumber } = keyValueOf(row);
   const { binary, ...attributes } = attributesOf(row);
-  const bytes = binary ? fromBase64(value) : encode(value) as Uint8Array<ArrayBuffer>;
+  const bytes = binary ? Uint8Array.fromBase64(value) : encode(value) as Uint8Array<ArrayBuffer>;
   return { key, revision, createRevision, instanceNumber, ...attributes, text: binary ? null : value, bytes };
-}
-
-/** Node.js 20 lacks the native functions. The fallbacks would block a node for too long with a large value. */
-const HAS_BASE64: boolean = "fromBase64" in Uint8Array;
-
-export function toBase64(bytes: Uint8Array): string {
-  if (HAS_BASE64) return bytes.toBase64();
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-}
-
-function fromBase64(text: string): Uint8Array<ArrayBuffer> {
-  if (HAS_BASE64) return Uint8Array.fromBase64(text);
-  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }

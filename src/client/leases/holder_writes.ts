@@ -1,7 +1,6 @@
 // Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from
 // data.
 import { DEFAULT_TIMEOUT_MS, type GetOptions, withTimeLeft } from "../api/options.ts";
-import { toBase64 } from "../kv/encoding.ts";
 import type { KvClient } from "../kv/kv.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { ValueCalls } from "../calls/update.ts";
@@ -65,7 +64,7 @@ export class HolderWrites implements ValueCalls {
     if (entry === null) return absent;
     const { clusterId, lastReads } = this;
     const { instanceNumber } = entry;
-    const value = entry.text ?? toBase64(entry.bytes);
+    const value = entry.text ?? entry.bytes.toBase64();
     const found = { ...absent, value, instanceNumber };
     const last = lastReads.get(key) ?? null;
     if (this.#isVersionAt(last, instanceNumber)) {

@@ -14,7 +14,6 @@ import { type ClusterConfiguration, nodeAddress } from "../../system/config/conf
 import { bindSocket, type DatagramSocket } from "../../system/net/datagram_socket.ts";
 import { Drops } from "./drops.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { Resources } from "../../system/platform/resources.ts";
 import { findStateFile, openStateStore } from "../../system/storage/legacy/border.ts";
 import { Listener } from "../../system/net/listener.ts";
 import type { NodeLog } from "./log.ts";
@@ -102,11 +101,8 @@ export interface ServerParts extends Pick<ServerOptions, "credentials"> {
 }
 
 /** Restores the node from its state file and opens its sockets. Releases both on failure. */
-export function assemble(options: ServerOptions): Promise<ServerParts> {
-  return Resources.acquire((resources) => build(options, resources));
-}
-
-async function build(options: ServerOptions, resources: Resources): Promise<ServerParts> {
+export async function assemble(options: ServerOptions): Promise<ServerParts> {
+  await using resources = new AsyncDisposableStack();
   const { name, configuration, log, composition, lookup, listenOn, listen = bindSocket } = options;
   const { cluster, nodes, secretFile, settings } = configuration;
   let address = nodeAddress(configuration, name);
@@ -250,6 +246,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const tcpWarning = options.withoutTcp ? null : await messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
+  // The server closes them from here on.
+  resources.move();
   return { owner, node, store, saver, callGuard, messenger, listener, drops, timers, clocks, ...observers };
 }
 

@@ -29,8 +29,8 @@ import type { StateStore } from "../../system/storage/state_store.ts";
 import { memoryLimit } from "./memory_limit.ts";
 
 /**
- * The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js 24 has
- * eight times as much.
+ * The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js has
+ * several times as much.
  */
 const MIN_YOUNG_BYTES = 24 * 2 ** 20;
 /** The margins of `spareInHeap` already allow for this much of the young generation. */

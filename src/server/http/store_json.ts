@@ -1,6 +1,5 @@
 // The JSON output of the key-value store, shared by the HTTP API and `paxos kv --json`.
 import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../../client/client.ts";
-import { toBase64 } from "../../client/kv/encoding.ts";
 import type { KeyHistory } from "../../client/kv/history.ts";
 import type { KeyAttributes } from "../../store/steps.ts";
 import { splitNote } from "../../system/security/lease_owner.ts";
@@ -20,7 +19,7 @@ export function entryToJson(entry: KvEntry): Record<string, unknown> {
   const json: Record<string, unknown> = {
     key,
     value: text,
-    ...(text === null && { base64: toBase64(bytes) }),
+    ...(text === null && { base64: bytes.toBase64() }),
     revision,
   };
   for (const [name, field] of SHOWN) json[field] = entry[name] ?? null;

@@ -34,7 +34,7 @@ export function withoutContext<T>(run: () => T): T {
 export function contextWarning(): string | null {
   const probe = new AsyncLocalStorage<boolean>();
   const isKept = withoutContext(() => probe.run(true, emptyScope)).runInAsyncScope(() => probe.getStore());
-  // On Node.js 22, a storage slows down all promises until it is disabled.
+  // With --no-async-context-frame, a storage slows down all promises until it is disabled.
   probe.disable();
   if (isKept === undefined) return null;
   return "this runtime cannot leave an AsyncLocalStorage, so the state machine sees the stores that were active when " +

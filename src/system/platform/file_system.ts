@@ -3,7 +3,8 @@
 export type OpenedFile =
   & Pick<Deno.FsFile, "readSync" | "writeSync" | "seekSync" | "syncSync" | "syncDataSync" | "close">
   & Pick<Deno.FsFile, "tryLockSync" | "unlockSync">
-  & Partial<Pick<Deno.FsFile, "sync">>;
+  & Partial<Pick<Deno.FsFile, "sync">>
+  & Disposable;
 
 export type OpenMode = Pick<Deno.OpenOptions, "read" | "write" | "create" | "createNew" | "mode">;
 

@@ -94,6 +94,10 @@ class NodeFile implements OpenedFile {
     this.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   close(): void {
     const fd = this.#fd;
     this.#fd = null;

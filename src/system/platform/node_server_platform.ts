@@ -36,12 +36,11 @@ export const serverPlatform: ServerPlatform = {
   residentBytes: () => ignoreErrors(() => process.memoryUsage.rss()) ?? 0,
 };
 
-/** Node.js 22.2 has added CRC-32. Bun lacks the cipher of our messages. */
+/** An older Node.js would start, and fail at the first function that it lacks. Bun lacks the cipher of our messages. */
 export function refusalOf({ bun, node = "0" }: Readonly<Record<string, string | undefined>>): string | null {
-  const [major = 0, minor = 0] = node.split(".").map(Number);
-  if (bun === undefined && (major > 22 || (major === 22 && minor >= 2))) return null;
-  return `A node cannot run on ${bun === undefined ? `Node.js ${node}` : "Bun"}: use Node.js 22.2 or later, or Deno. ` +
-    "The client works here, so you can also connect to nodes that run in other processes.";
+  if (bun === undefined && Number.parseInt(node) >= 26) return null;
+  return `A node cannot run on ${bun === undefined ? `Node.js ${node}` : "Bun"}: use Node.js 26 or later, or Deno.` +
+    (bun === undefined ? "" : " The client works here, so you can also connect to nodes that run in other processes.");
 }
 
 function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener {

@@ -12,12 +12,12 @@ import { systemTest } from "../../permissions.ts";
 
 const { files } = serverPlatform;
 
-Deno.test("Bun and versions of Node.js before 22.2 are refused", () => {
-  for (const node of ["20.20.2", "21.7.3", "22.1.0"]) {
-    assertMatch(refusalOf({ node })!, /Node\.js 2.*use Node\.js 22\.2/);
+Deno.test("Bun and versions of Node.js before 26 are refused", () => {
+  for (const node of ["22.18.0", "24.16.0", "25.9.0"]) {
+    assertMatch(refusalOf({ node })!, /Node\.js 2.*use Node\.js 26/);
   }
-  assertMatch(refusalOf({ node: "24.3.0", bun: "1.3.11" })!, /cannot run on Bun/);
-  assertEquals(["22.2.0", "22.18.0", "23.0.0", "100.0.0"].map((node) => refusalOf({ node })), [null, null, null, null]);
+  assertMatch(refusalOf({ node: "26.3.0", bun: "1.3.11" })!, /cannot run on Bun/);
+  assertEquals(["26.0.0", "100.0.0"].map((node) => refusalOf({ node })), [null, null]);
 });
 
 systemTest("random reads, writes and seeks give the same results as on Deno's files", () => {

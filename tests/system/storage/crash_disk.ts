@@ -152,6 +152,7 @@ export class CrashDisk implements FileSystem {
       tryLockSync: () => true,
       unlockSync: () => {},
       close: () => void this.openFiles--,
+      [Symbol.dispose]: () => void this.openFiles--,
     };
   }
 

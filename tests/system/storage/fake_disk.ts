@@ -162,6 +162,7 @@ export class FakeDisk implements FileSystem {
       tryLockSync: () => true,
       unlockSync: () => {},
       close: () => {},
+      [Symbol.dispose]: () => {},
     };
   }
 

@@ -1,5 +1,4 @@
 // Applies a caller's rights to the requests and responses of the client protocol.
-import { toBase64 } from "../../../client/kv/encoding.ts";
 import type {
   ClientRequest,
   ClientResponse,
@@ -118,7 +117,7 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
  */
 async function sessionOf(name: string | null, [openedAt, id, sequence]: SessionTag): Promise<SessionTag> {
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify([name, id])));
-  return [openedAt, toBase64(new Uint8Array(digest, 0, 12)).replaceAll("+", "-").replaceAll("/", "_"), sequence];
+  return [openedAt, new Uint8Array(digest, 0, 12).toBase64({ alphabet: "base64url" }), sequence];
 }
 
 async function leases(access: Access, request: LeasesRequest, send: Send): Promise<ClientResponse | null> {
