@@ -28,7 +28,7 @@ jobs:
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
-      - run: npm install --global --no-fund --no-audit deno@2.9.10
+      - run: npm install --global --no-fund --no-audit deno@2.9.9
       - run: deno test
       - run: deno check main.ts src
 
@@ -47,6 +47,6 @@ jobs:
         shell: bash
     steps:
       - uses: actions/checkout@v5
-      - run: npm install --global --no-fund --no-audit deno@2.9.10
+      - run: npm install --global --no-fund --no-audit deno@2.9.9
       - run: deno task compile
       - run: tests/release/smoke.sh "dist/${{ matrix.file }}"

@@ -50,7 +50,7 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-      - run: npm install --global --no-fund --no-audit deno@2.9.10
+      - run: npm install --global --no-fund --no-audit deno@2.9.9
       - run: deno task release
       - run: deno check main.ts src
       - run: deno publish --dry-run --allow-dirty
@@ -130,7 +130,7 @@ jobs:
           path: dist
       - name: Fill in the commit for `paxos --version`
         run: git archive HEAD src/version.ts | tar -x
-      - run: npx -y deno@2.9.10 publish --allow-dirty
+      - run: npx -y deno@2.9.9 publish --allow-dirty
 
   lab:
     needs: publish
