@@ -64,7 +64,6 @@ export class Volume implements FileSystem {
       tryLockSync: () => true,
       unlockSync() {},
       close() {},
-      [Symbol.dispose]() {},
     };
   }
 

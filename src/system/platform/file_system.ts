@@ -3,8 +3,7 @@
 export type OpenedFile =
   & Pick<Deno.FsFile, "readSync" | "writeSync" | "seekSync" | "syncSync" | "syncDataSync" | "close">
   & Pick<Deno.FsFile, "tryLockSync" | "unlockSync">
-  & Partial<Pick<Deno.FsFile, "sync">>
-  & Disposable;
+  & Partial<Pick<Deno.FsFile, "sync">>;
 
 export type OpenMode = Pick<Deno.OpenOptions, "read" | "write" | "create" | "createNew" | "mode">;
 

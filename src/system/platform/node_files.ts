@@ -94,10 +94,6 @@ class NodeFile implements OpenedFile {
     this.close();
   }
 
-  [Symbol.dispose](): void {
-    this.close();
-  }
-
   close(): void {
     const fd = this.#fd;
     this.#fd = null;

@@ -79,6 +79,15 @@ export function openFile({ files }: Machine, path: string, mode: OpenMode): Open
   return step(mode.createNew ? "create" : "open", path, () => files.openSync(path, mode));
 }
 
+/** Uses a file and then closes it, like `using`, which Node.js 22 lacks. */
+export function closing<T>(file: OpenedFile, use: (file: OpenedFile) => T): T {
+  try {
+    return use(file);
+  } finally {
+    file.close();
+  }
+}
+
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }
@@ -92,12 +101,11 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
   const temporary = temporaryPath(path);
   const file = openFile(machine, temporary, { write: true, createNew: true, mode: 0o600 });
   try {
-    {
-      using _ = file;
+    closing(file, () => {
       step("write", temporary, () => writeAll(file, bytes, chunkBytes));
       inheritOwner(machine, temporary);
       step("sync", temporary, () => file.syncSync());
-    }
+    });
     step("replace", path, () => files.renameSync(temporary, path));
   } catch (error) {
     cleanUp(() => files.removeSync(temporary));
@@ -136,17 +144,13 @@ export async function writeInBackground(machine: Machine, path: string, encode: 
 }
 
 export function syncFile(machine: Machine, path: string): void {
-  using file = openFile(machine, path, { write: true });
-  step("sync", path, () => file.syncSync());
+  closing(openFile(machine, path, { write: true }), (file) => step("sync", path, () => file.syncSync()));
 }
 
 /** Makes directory entries durable. Windows has no directory fsync and relies on its journal. */
 export function syncDirectory({ files, os }: Machine, path: string): void {
   if (os === "windows") return;
-  step("sync the directory", path, () => {
-    using directory = files.openSync(path);
-    directory.syncSync();
-  });
+  step("sync the directory", path, () => closing(files.openSync(path), (directory) => directory.syncSync()));
 }
 
 /** Creates the directory (mode 0700) and its parents durably, if they are missing. */
@@ -174,8 +178,8 @@ export function inheritOwner({ files }: Machine, path: string): void {
 /** Opens a file for `read`, and returns its result; `null` if the file does not exist. Throws a `StateError`. */
 export function reading<T>({ files }: Machine, path: string, read: (file: OpenedFile) => T): T | null {
   return step("read", path, () => {
-    using file = absentAsNull(() => files.openSync(path, { read: true }));
-    return file && read(file);
+    const file = absentAsNull(() => files.openSync(path, { read: true }));
+    return file && closing(file, read);
   });
 }
 

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { ignoreErrors, osCode } from "../platform/errors.ts";
 import { join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";
-import { inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
+import { closing, inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
 import { sparePath } from "./spare_file.ts";
 
 /**
@@ -83,11 +83,13 @@ export class OwnFiles {
     const wanted = wantedReserve(freeBytes + bytes, ownBytes);
     if (bytes + STEP_BYTES > wanted || freeBytes < wanted + STEP_BYTES) return;
     try {
-      using file = this.machine.files.openSync(path, { write: true, create: true, mode: 0o600 });
-      inheritOwner(this.machine, path);
-      file.seekSync(0, FROM_END);
-      // A file system that compresses would store zeros in no space.
-      writeAll(file, randomBytes(STEP_BYTES));
+      const file = this.machine.files.openSync(path, { write: true, create: true, mode: 0o600 });
+      closing(file, () => {
+        inheritOwner(this.machine, path);
+        file.seekSync(0, FROM_END);
+        // A file system that compresses would store zeros in no space.
+        writeAll(file, randomBytes(STEP_BYTES));
+      });
     } catch {
       // The node works without a reserve, and the next call tries again.
     }

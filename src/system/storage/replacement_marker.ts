@@ -3,7 +3,7 @@
 import { ignoreErrors } from "../platform/errors.ts";
 import { dirname } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
-import { inheritOwner, openFile, readIfExists, step, syncDirectory, writeAll } from "./atomic_file.ts";
+import { closing, inheritOwner, openFile, readIfExists, step, syncDirectory, writeAll } from "./atomic_file.ts";
 import { segmentDirectory } from "./segment_files.ts";
 import { nameBeforeRecovery, type StateStore } from "./state_store.ts";
 
@@ -27,11 +27,12 @@ export class ReplacementMarker {
   /** Creates the marker durably. Throws a `StateError`. */
   write(reason: string): void {
     const { machine } = this.state;
-    using file = openFile(machine, this.#path, { write: true, create: true, mode: 0o600 });
-    inheritOwner(machine, this.#path);
-    // An empty file counts too, and fits on a full disk.
-    ignoreErrors(() => writeAll(file, new TextEncoder().encode(`${reason}\n`)));
-    step("sync", this.#path, () => file.syncSync());
+    closing(openFile(machine, this.#path, { write: true, create: true, mode: 0o600 }), (file) => {
+      inheritOwner(machine, this.#path);
+      // An empty file counts too, and fits on a full disk.
+      ignoreErrors(() => writeAll(file, new TextEncoder().encode(`${reason}\n`)));
+      step("sync", this.#path, () => file.syncSync());
+    });
     syncDirectory(machine, dirname(this.#path));
   }
 

@@ -3,7 +3,7 @@
 import * as zlib from "node:zlib";
 import { COPIES, pairOf } from "../../node/log/state_copies.ts";
 import { FROM_END } from "../platform/file_system.ts";
-import { type Machine, type OpenedFile, openFile, readAt, step, writeAt } from "./atomic_file.ts";
+import { closing, type Machine, type OpenedFile, openFile, readAt, step, writeAt } from "./atomic_file.ts";
 import type { Pair, StateLog } from "./state_log.ts";
 
 /** How much of the content one call reads. */
@@ -52,7 +52,8 @@ function hasTrailer(file: OpenedFile, log: StateLog, slot: number): boolean {
 export function mirrorSlot(machine: Machine, path: string, bytes: Uint8Array, slot: number): void {
   const slotBytes = bytes.length / COPIES;
   const content = bytes.subarray(slot * slotBytes, (slot + 1) * slotBytes);
-  using file = openFile(machine, path, { write: true });
-  step("write", path, () => writeAt(file, (slot ^ 1) * slotBytes, content));
-  step("sync", path, () => file.syncDataSync());
+  closing(openFile(machine, path, { write: true }), (file) => {
+    step("write", path, () => writeAt(file, (slot ^ 1) * slotBytes, content));
+    step("sync", path, () => file.syncDataSync());
+  });
 }

@@ -2,7 +2,7 @@
 import { COPIES } from "../../node/log/state_copies.ts";
 import { dirname } from "../platform/paths.ts";
 import type { OpenedFile } from "../platform/file_system.ts";
-import { cleanUp, inheritOwner, type Machine, step, syncDirectory, writeAll, writeAt } from "./atomic_file.ts";
+import { cleanUp, closing, inheritOwner, type Machine, step, syncDirectory, writeAll, writeAt } from "./atomic_file.ts";
 
 /**
  * Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page
@@ -57,11 +57,10 @@ export class SpareFile {
     const file = this.#file!;
     const path = sparePath(statePath);
     this.#file = null;
-    {
-      using _ = file;
+    closing(file, () => {
       for (let slot = 0; slot < COPIES; slot++) step("write", path, () => writeAt(file, slot * this.slotBytes, start));
       step("sync", path, () => file.syncSync());
-    }
+    });
     step("replace", statePath, () => machine.files.renameSync(path, statePath));
     syncDirectory(machine, dirname(statePath));
   }

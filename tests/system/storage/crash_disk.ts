@@ -152,7 +152,6 @@ export class CrashDisk implements FileSystem {
       tryLockSync: () => true,
       unlockSync: () => {},
       close: () => void this.openFiles--,
-      [Symbol.dispose]: () => void this.openFiles--,
     };
   }
 

@@ -162,7 +162,6 @@ export class FakeDisk implements FileSystem {
       tryLockSync: () => true,
       unlockSync: () => {},
       close: () => {},
-      [Symbol.dispose]: () => {},
     };
   }
 

@@ -2,7 +2,6 @@
 import { collection, type CommandsOf, machine } from "@paxos/paxos/machine";
 import Queue from "../../machine/examples/queue.ts";
 import type { Delivery } from "./ledger.ts";
-import { sameCalls } from "../../machine/machines.ts";
 
 type Receipt = [visibleAt: number, id: number];
 type Command = CommandsOf<typeof collections>[string];
@@ -28,7 +27,7 @@ function secondVersion(changed: Partial<Commands>) {
     versions: {
       2: {
         data: ({ counters }) => counters.set("migrations", (counters.get<number>("migrations") ?? 0) + 1),
-        calls: sameCalls(...Object.keys({ ...commands, ...queries })),
+        calls: Object.fromEntries(Object.keys({ ...commands, ...queries }).map((name) => [name, "same" as const])),
       },
     },
     collections: { ...collections, counters: collection<"migrations", number>() },
