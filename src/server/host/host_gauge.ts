@@ -87,6 +87,7 @@ export class HostGauge {
   #blockBytes: number | undefined;
   #memoryBytes: number | null = knownMemory();
   #youngBytes = MIN_YOUNG_BYTES;
+  readonly #maxOldBytes: number = serverPlatform.oldSpaceBytes?.() ?? Infinity;
   /** The last check while indexes were computed. */
   #indexing: Readonly<{ sample: HeapSample; atMs: number }> | null = null;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
@@ -177,7 +178,9 @@ export class HostGauge {
     this.#youngBytes = Math.max(this.#youngBytes, newSpace ? leastYoungBytes(newSpace) : 0);
     const memoryBytes = this.#memoryBytes;
     const otherBytes = Math.max(serverPlatform.residentBytes() - resident, 0);
-    const oldBytes = heapBytes - this.#youngBytes + COVERED_YOUNG_BYTES;
+    // The new space may show its full size only when a small old space is nearly full.
+    const oldBytes = Math.min(heapBytes - this.#youngBytes, this.#maxOldBytes) +
+      COVERED_YOUNG_BYTES;
     return {
       heapBytes,
       heap: heapBytes ? spareInHeap(scale * oldBytes, sample, weight) : Infinity,

@@ -34,7 +34,14 @@ export const serverPlatform: ServerPlatform = {
   readKernelFiles: (paths) => paths.map((path) => ignoreErrors(() => readFileSync(path, "utf8")) ?? "").join(""),
   // That reads a file, and the application may have used up the descriptors.
   residentBytes: () => ignoreErrors(() => process.memoryUsage.rss()) ?? 0,
+  oldSpaceBytes: () => oldSpaceBytesOf(`${process.env.NODE_OPTIONS ?? ""} ${process.execArgv.join(" ")}`),
 };
+
+/** The last occurrence of the flag counts. With 0, V8 chooses the size. */
+export function oldSpaceBytesOf(flags: string): number | undefined {
+  const [, mebibytes] = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1) ?? [];
+  return Number(mebibytes) * 2 ** 20 || undefined;
+}
 
 /** An older Node.js would start, and fail at the first function that it lacks. Bun lacks the cipher of our messages. */
 export function refusalOf({ bun, node = "0" }: Readonly<Record<string, string | undefined>>): string | null {

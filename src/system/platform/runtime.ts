@@ -72,6 +72,8 @@ export interface ServerPlatform {
   readKernelFiles(paths: readonly string[]): string;
   /** Returns the resident memory of the process; 0 if it is unknown. */
   residentBytes(): number;
+  /** Returns the limit of V8's old space, if a flag has set it. */
+  oldSpaceBytes?(): number | undefined;
   /**
    * Calls `run`, and throws `null` if the timer of a `node:vm` script interrupts it, which no `catch` would otherwise
    * see. Node.js does not need this, because its timer never outlives the script.

@@ -4,7 +4,7 @@ import { Random } from "../../../src/machine/define/random.ts";
 import { isNamed } from "../../../src/system/platform/errors.ts";
 import { type FileSystem, FROM_END, FROM_START } from "../../../src/system/platform/file_system.ts";
 import { platform } from "../../../src/system/platform/node_platform.ts";
-import { refusalOf, serverPlatform } from "../../../src/system/platform/node_server_platform.ts";
+import { oldSpaceBytesOf, refusalOf, serverPlatform } from "../../../src/system/platform/node_server_platform.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../../assert.ts";
@@ -18,6 +18,13 @@ Deno.test("Bun and versions of Node.js before 26 are refused", () => {
   }
   assertMatch(refusalOf({ node: "26.3.0", bun: "1.3.11" })!, /cannot run on Bun/);
   assertEquals(["26.0.0", "100.0.0"].map((node) => refusalOf({ node })), [null, null]);
+});
+
+Deno.test("the size of the old space is that of the last flag that sets it", () => {
+  assertEquals(oldSpaceBytesOf("--max-old-space-size=512 --inspect --max_old_space_size=96"), 96 * 2 ** 20);
+  for (const flags of ["", "--max-old-space-size=0", "--max-old-space-size-percentage=50"]) {
+    assertEquals(oldSpaceBytesOf(flags), undefined, flags);
+  }
 });
 
 systemTest("random reads, writes and seeks give the same results as on Deno's files", () => {
