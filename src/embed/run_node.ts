@@ -49,6 +49,7 @@ import { contextWarning, withoutContext } from "../system/platform/async_context
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { platform } from "../system/platform/platform.ts";
 import { absolutePath } from "../system/platform/runtime.ts";
+import { acquire } from "../system/platform/resources.ts";
 import { serverPlatform } from "../system/platform/server_platform.ts";
 import { clustersIn } from "../system/storage/state_store.ts";
 import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
@@ -122,7 +123,7 @@ const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { hos
  * fails.
  */
 export function runNode(options: RunOptions = {}): Promise<EmbeddedNode> {
-  return withoutContext(() => start(options));
+  return withoutContext(() => acquire((resources) => start(options, resources)));
 }
 
 function configurationOf(options: RunOptions): ClusterConfiguration {
@@ -151,7 +152,7 @@ function configurationOf(options: RunOptions): ClusterConfiguration {
   );
 }
 
-async function start(options: RunOptions): Promise<EmbeddedNode> {
+async function start(options: RunOptions, resources: AsyncDisposableStack): Promise<EmbeddedNode> {
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   checkOptions(options);
   const { temporary: isTemporary = false, master = false, guardQueries = true } = options;
@@ -176,7 +177,6 @@ async function start(options: RunOptions): Promise<EmbeddedNode> {
         "give each node its own object, or give them the class.",
     );
   }
-  await using resources = new AsyncDisposableStack();
   if (machine !== undefined) resources.adopt(machinesInUse.add(machine), () => void machinesInUse.delete(machine));
   const temporary = () => resources.use(temporaryDirectory("paxos-node-")).path;
   const stateDir = options.stateDir ?? configuration.stateDir ??
@@ -238,8 +238,7 @@ async function start(options: RunOptions): Promise<EmbeddedNode> {
   const notice = (change: string, text: string) => event({ kind: "notice", text, change });
   if (isObserved) new ClusterLog(server.node, notice).watchUntil(server.finished);
   let endReason: string | null = null;
-  const owned = resources.move();
-  const finished = server.finished.finally(() => owned.disposeAsync());
+  const finished = server.finished.finally(() => resources.disposeAsync());
   server.finished.then((error) => {
     const unexpected = error?.message ?? removal;
     endReason = unexpected ?? "it was stopped";

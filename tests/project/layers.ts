@@ -257,6 +257,8 @@ function unportable(files: Files, imports: Imports): string[] {
       const isType = DENO_TYPES.includes(member) && next !== "." && before !== "instanceof";
       const problem = text === "Deno" && !isType && !DENO_PLATFORM.includes(path)
         ? "it uses Deno, but also runs on Node.js: go through the platform"
+        : text === "using"
+        ? "it has a using declaration, which Next.js with webpack cannot parse in a package"
         : MISSING_IN_NODE.test(text)
         ? `it uses ${text}, which Node.js 26 lacks`
         : path === HANDLES_OWN_ERRORS && (text === "addEventListener" || /^(on|once)$/.test(member))

@@ -170,6 +170,7 @@ Deno.test("the layer check rejects APIs that Node.js lacks, and process control,
     violations(new Map([["src/embed/run_node.ts", 'import "../system/storage/a.ts";'], [path, source]]));
   const wrong = {
     "it uses Deno": ["Deno.pid;", "const files = Deno;", "Deno.SeekMode.End;", "x instanceof Deno.FsFile;"],
+    "cannot parse": ["using x = y;", "await using x = y;"],
     "Node.js 26 lacks": ["reportError(x);", "Math.sumPrecise(x);"],
     "belongs to the application": [
       ...["process.exit(1);", 'process.on("SIGTERM", f);'],

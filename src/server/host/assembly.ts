@@ -38,6 +38,7 @@ import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/sizes.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
+import { acquire } from "../../system/platform/resources.ts";
 import { sourceHash } from "./source_hash.ts";
 import process from "node:process";
 
@@ -101,8 +102,11 @@ export interface ServerParts extends Pick<ServerOptions, "credentials"> {
 }
 
 /** Restores the node from its state file and opens its sockets. Releases both on failure. */
-export async function assemble(options: ServerOptions): Promise<ServerParts> {
-  await using resources = new AsyncDisposableStack();
+export function assemble(options: ServerOptions): Promise<ServerParts> {
+  return acquire((resources) => build(options, resources));
+}
+
+async function build(options: ServerOptions, resources: AsyncDisposableStack): Promise<ServerParts> {
   const { name, configuration, log, composition, lookup, listenOn, listen = bindSocket } = options;
   const { cluster, nodes, secretFile, settings } = configuration;
   let address = nodeAddress(configuration, name);
@@ -246,8 +250,6 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const tcpWarning = options.withoutTcp ? null : await messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
-  // The server closes them from here on.
-  resources.move();
   return { owner, node, store, saver, callGuard, messenger, listener, drops, timers, clocks, ...observers };
 }
 

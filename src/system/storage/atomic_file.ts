@@ -79,7 +79,7 @@ export function openFile({ files }: Machine, path: string, mode: OpenMode): Open
   return step(mode.createNew ? "create" : "open", path, () => files.openSync(path, mode));
 }
 
-/** Uses a file and then closes it, like `using`, which Node.js 22 lacks. */
+/** Uses a file and then closes it, like `using`, which some users' bundlers cannot parse. */
 export function closing<T>(file: OpenedFile, use: (file: OpenedFile) => T): T {
   try {
     return use(file);
