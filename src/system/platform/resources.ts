@@ -1,6 +1,6 @@
 /**
- * Runs `build`. If it fails, releases what it has acquired. This stands in for `await using`, which some users' bundlers
- * cannot parse.
+ * Runs `build`. If it fails, releases what it has acquired. This stands in for `await using`, which some users'
+ * bundlers cannot parse.
  */
 export async function acquire<T>(build: (resources: AsyncDisposableStack) => Promise<T>): Promise<T> {
   const resources = new AsyncDisposableStack();
