@@ -24,7 +24,7 @@ test("a hold expires after a minute", () => {
   });
   setTime(shop, 60_000);
   shop.do("hold", { seat: "A1", token: bob.token });
-  assert.throws(() => shop.do("buy", { seats: ["A1"], token: ann.token }), {
+  assert.throws(() => shop.do("buy", { seats: ["A1"], ...ann }), {
     data: { code: "not_held", seat: "A1" },
   });
 });
