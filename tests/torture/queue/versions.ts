@@ -27,7 +27,9 @@ function secondVersion(changed: Partial<Commands>) {
     versions: {
       2: {
         data: ({ counters }) => counters.set("migrations", (counters.get<number>("migrations") ?? 0) + 1),
-        calls: Object.fromEntries(Object.keys({ ...commands, ...queries }).map((name) => [name, "same" as const])),
+        calls: Object.fromEntries(
+          [...Object.keys({ ...commands, ...queries }), "migrations"].map((name) => [name, "same" as const]),
+        ),
       },
     },
     collections: { ...collections, counters: collection<"migrations", number>() },
