@@ -26,6 +26,7 @@ const BUILD = `
     buildah config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$base"
     buildah commit --quiet "$base" "$debian"
     cp "$(command -v node)" "$files/usr/local/bin/"
+    ldd "$(command -v node)" | grep -o '/[^ ]*libatomic[^ ]*' | xargs -r cp -Lt "$files/usr/lib/"
     cp -rL "$(dirname "$(realpath "$(command -v npm)")")/.." "$files/usr/local/lib/npm"
     ln -s ../lib/npm/bin/npm-cli.js "$files/usr/local/bin/npm"
     cp /etc/ssl/certs/ca-certificates.crt "$files/ca.crt"

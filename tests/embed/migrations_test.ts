@@ -1,3 +1,4 @@
+import { PaxosClient } from "../../src/client/client.ts";
 import { runNode, type RunOptions } from "../../src/embed/run_node.ts";
 import { each } from "../../src/machine/machine.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
@@ -48,7 +49,9 @@ for (const master of [false, true]) {
     const calls = Promise.all([client.propose('["remove",1]'), client.getOrQuery({ key: '["cents"]' })]);
     const listed = await client.kv.list("_machine/orders/", { keysOnly: true });
     assert(listed.outcome === "value");
-    await client.propose(JSON.stringify([".repair", { key: listed.entries.at(-1)!.key, value: null }]));
+    // A client's commands keep their order, so a repair through the first one would wait behind its call.
+    using operator = await PaxosClient.open({ cluster: "one", nodes: { A: halted.address } });
+    await operator.propose(JSON.stringify([".repair", { key: listed.entries.at(-1)!.key, value: null }]));
     assertEquals((await calls).map(({ outcome }) => outcome), ["chosen", "value"]);
   });
 }

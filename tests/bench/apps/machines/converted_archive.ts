@@ -4,7 +4,8 @@ import Archive from "./archive.ts";
 
 const { name, collections, commands, queries } = Archive.definition;
 const toCents = ({ euros, ...rest }: OldOrder) => ({ ...rest, cents: Math.round(euros * 100) });
-const calls = Object.fromEntries(Object.keys({ ...commands, ...queries }).map((call) => [call, "same"] as const));
+// The previous release, which runs this file too, does not know "same".
+const calls = Object.fromEntries(Object.keys({ ...commands, ...queries }).map((call) => [call, { as: call }] as const));
 
 export default machine({
   name,
