@@ -50,7 +50,8 @@ async function takeOver(cluster: Cluster, index: number, ttls: readonly [number,
   const start = (name: string, ttl: number) => {
     const script = `trap '' TERM; while [ ! -e ${file}.end ] && echo ${name} >> ${file}; do sleep 0.05; done`;
     const options = ["--config", cluster.configFile, "--key", `key-${index}`, "--ttl", String(ttl)];
-    if (kind === "job") options.push("--once", "1h");
+    // The hosts' command lines differ, so only the label makes them one job.
+    if (kind === "job") options.push("--once", "1h", "--job", "ticks");
     const elect = ["elect", name, ...options, "--", ...wrap(script, `${file}.${name}`)];
     const { command, args } = selfCommand(elect, ["--allow-run"]);
     return new Deno.Command(command, { args: [...args], stdin: "null", stdout: "null", stderr: "null" }).spawn();
