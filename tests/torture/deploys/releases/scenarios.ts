@@ -57,6 +57,8 @@ const ROLLOUTS: Readonly<Record<string, (site: Site, release: Release) => Promis
   },
 
   async "host-down"(site, release) {
+    // Each restart leaves no quorum, until the node has given up waiting to hear from C (rule M10).
+    site.traffic.timeoutMs = 20_000;
     await site.stop(["C"]);
     const build = await deployOrFix(site, release, oneByOne(["A", "B"]));
     assert.equal(await site.restart(["C"], FIRST), null);

@@ -21,6 +21,8 @@ interface User {
 export class Traffic {
   /** Which requests must succeed from now on: all, those at a host that is serving, or none. */
   promised: "all" | "serving" | "none" = "all";
+  /** The timeout of the requests that must succeed; `null` for the default. */
+  timeoutMs: number | null = null;
   readonly counts: Record<Outcome, number> = { acknowledged: 0, refused: 0, unknown: 0 };
   readonly #errors: unknown[] = [];
   readonly #users = new Map<string, User>();
@@ -78,7 +80,7 @@ export class Traffic {
     const { hosts, promised } = this;
     const mustSucceed = promised === "all" || (promised === "serving" && await hosts.ask(name, "passes", "serving"));
     try {
-      const receipt = await hosts.ask(name, method, form, mustSucceed ? null : IMPATIENT_MS);
+      const receipt = await hosts.ask(name, method, form, mustSucceed ? this.timeoutMs : IMPATIENT_MS);
       return { outcome: "acknowledged", receipt };
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
