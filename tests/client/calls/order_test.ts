@@ -13,6 +13,7 @@ import { Bank } from "../batching/bank.ts";
 import { settled } from "../outcomes.ts";
 import { CHOSEN, VirtualNetwork, withSessions } from "../virtual.ts";
 import { Journal, runOrderStorm } from "./order_storm.ts";
+import { until } from "../../support/until.ts";
 
 const range = (length: number) => Array.from({ length }, (_, at) => at);
 const SEEDS = range(6);
@@ -188,7 +189,10 @@ systemTest("over HTTP, commands keep their order around a forbidden one and one 
     Promise.all(range(40).map(next)),
   ]);
   assertEquals([[...before, ...after], "denied" in denied], [range(60).map((n) => n + 1), true]);
-  assertEquals((await settled(bank.do("next", { ms: 100, length: 0 }, { timeoutMs: 50 }))).outcome, "unknown");
+  // The command blocks this process too, so its answer can arrive before the overdue timer fires.
+  await until("a command times out", () => settled(bank.do("next", { ms: 100, length: 0 }, { timeoutMs: 50 })), {
+    holds: ({ outcome }) => outcome === "unknown",
+  });
   assert(await next() > 60);
   assertEquals([routerOf(client).sessions.abandoned.size, routerOf(client).order.takesAfter], [0, true]);
 });
