@@ -246,7 +246,6 @@ export interface Program {
   readonly name: string;
   readonly timeLimitMs: number;
   readonly idempotencyTtlMs: number;
-  readonly cutsLongArguments: boolean;
   /** The current names of its calls. */
   readonly names: Readonly<Record<CallTable, readonly string[]>>;
   /** Set by the node that runs the machine, if any. Reads a key or runs a query on that node's replica. */

@@ -1,6 +1,6 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { excerptOf } from "../../src/store/limits.ts";
-import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { assert, assertEquals } from "../assert.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { machineOptions } from "./machines.ts";
 
@@ -8,7 +8,7 @@ const LONG = "x".repeat(5000);
 
 let onSlowRun = () => {};
 
-const WHOLE = machineOptions({
+const OPTIONS = machineOptions({
   name: "lengths",
   collections: { totals: collection<"n", number>(), notes: collection<string, string>() },
   commands: {
@@ -25,8 +25,7 @@ const WHOLE = machineOptions({
   },
   queries: { total: ({ totals }) => totals.get("n"), note: ({ notes }) => notes.get("a") },
 });
-const Whole = machine(WHOLE);
-const Cutting = machine({ ...WHOLE, cutsLongArguments: true });
+const Lengths = machine(OPTIONS);
 
 const add = (text: string) => JSON.stringify(["add", text]);
 
@@ -39,46 +38,42 @@ function lastChosen({ chain }: MachineCluster): string | null {
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  for (const [fate, Machine] of Object.entries({ "kept by default": Whole, "cut on request": Cutting })) {
-    const chosenFor = (value: string) => Machine === Cutting ? excerptOf(value) : value;
+  Deno.test(`a long argument is not replicated, at the leader and through a follower, ${mode}`, () => {
+    const cluster = new MachineCluster(Lengths, { nodeClass, hasFlowControl: () => true });
+    for (let count = 0; count < 20; count++) cluster.command("add", "");
+    const leader = cluster.running;
+    let streamsAhead = false;
+    cluster.isLost = (from, _to, message) => {
+      streamsAhead ||= from === leader && message.type === "chunk" && message.kind === "update";
+      return false;
+    };
+    const value = add("x".repeat(100_000));
+    for (const offset of [0, 1]) {
+      const call = cluster.submit({ value }, NAMES.indexOf(leader) + offset);
+      assert(cluster.runUntil(() => call.outcome !== undefined));
+      assertEquals(call.outcome!.text, `${100_000 * (offset + 1)}`);
+      assertEquals(lastChosen(cluster), excerptOf(value));
+      assertEquals(streamsAhead, false);
+    }
+    cluster.restart(NAMES);
+    assertEquals(cluster.everywhere("total"), 200_000);
+  });
 
-    Deno.test(`a long argument is ${fate}, at the leader and through a follower, ${mode}`, () => {
-      const cluster = new MachineCluster(Machine, { nodeClass, hasFlowControl: () => true });
-      for (let count = 0; count < 20; count++) cluster.command("add", "");
-      const leader = cluster.running;
-      let streamsAhead = false;
-      cluster.isLost = (from, _to, message) => {
-        streamsAhead ||= from === leader && message.type === "chunk" && message.kind === "update";
-        return false;
-      };
-      const value = add("x".repeat(100_000));
-      for (const offset of [0, 1]) {
-        const call = cluster.submit({ value }, NAMES.indexOf(leader) + offset);
-        assert(cluster.runUntil(() => call.outcome !== undefined));
-        assertEquals(call.outcome!.text, `${100_000 * (offset + 1)}`);
-        assertEquals(lastChosen(cluster), chosenFor(value));
-        assertEquals(streamsAhead, Machine === Whole);
-      }
-      cluster.restart(NAMES);
-      assertEquals(cluster.everywhere("total"), 200_000);
-    });
-
-    Deno.test(`refusals and idempotency keys see the end of an argument that is ${fate}, ${mode}`, () => {
-      const cluster = new MachineCluster(Machine, { nodeClass });
-      assertEquals(cluster.command("add", `${LONG}bad`).text, "a bad ending");
-      assertEquals(lastChosen(cluster), chosenFor(add(`${LONG}bad`)));
-      const write = (ending: string) => cluster.write({ value: add(LONG + ending), idempotencyKey: "key" });
-      assertEquals(write("a").text, "5001");
-      assertEquals(lastChosen(cluster), chosenFor(add(`${LONG}a`)));
-      assertEquals(write("a").text, "5001");
-      assertEquals(write("b").code, "key_reused");
-      assertEquals(cluster.everywhere("total"), 5001);
-    });
-  }
+  Deno.test(`refusals and idempotency keys see the end of a long argument, ${mode}`, () => {
+    const cluster = new MachineCluster(Lengths, { nodeClass });
+    assertEquals(cluster.command("add", `${LONG}bad`).text, "a bad ending");
+    assertEquals(lastChosen(cluster), excerptOf(add(`${LONG}bad`)));
+    const write = (ending: string) => cluster.write({ value: add(LONG + ending), idempotencyKey: "key" });
+    assertEquals(write("a").text, "5001");
+    assertEquals(lastChosen(cluster), excerptOf(add(`${LONG}a`)));
+    assertEquals(write("a").text, "5001");
+    assertEquals(write("b").code, "key_reused");
+    assertEquals(cluster.everywhere("total"), 5001);
+  });
 }
 
 Deno.test("a command's text is truncated in the log entry only if it has over 4,000 characters", () => {
-  const cluster = new MachineCluster(Cutting);
+  const cluster = new MachineCluster(Lengths);
   for (const length of [4000, 4001]) {
     const value = add("x".repeat(length - add("").length));
     cluster.write({ value });
@@ -86,13 +81,13 @@ Deno.test("a command's text is truncated in the log entry only if it has over 4,
   }
 });
 
-Deno.test("log entries never truncate an unknown command, a repair, a timer or a plain write", () => {
-  const cluster = new MachineCluster(Cutting);
+Deno.test("an unknown command and a repair work with a long argument, and timers and plain writes stay whole", () => {
+  const cluster = new MachineCluster(Lengths);
   assertEquals(cluster.command("absent", LONG).code, "unknown_name");
-  assertEquals(lastChosen(cluster), JSON.stringify(["absent", LONG]));
+  assertEquals(lastChosen(cluster), excerptOf(JSON.stringify(["absent", LONG])));
   const repair = [".repair", { key: "_machine/notes/a", value: JSON.stringify(LONG), expect: null }];
   cluster.command(...repair);
-  assertEquals(lastChosen(cluster), JSON.stringify(repair));
+  assertEquals(lastChosen(cluster), excerptOf(JSON.stringify(repair)));
   assertEquals(cluster.everywhere("note"), LONG);
   cluster.command("later", LONG);
   assertEquals(cluster.everywhere("total"), LONG.length);
@@ -102,7 +97,7 @@ Deno.test("log entries never truncate an unknown command, a repair, a timer or a
 });
 
 Deno.test("a slow command whose output has gone stale runs again with its whole argument", () => {
-  const cluster = new MachineCluster(Cutting);
+  const cluster = new MachineCluster(Lengths);
   cluster.command("add", "");
   let runs = 0;
   onSlowRun = () => void (runs++ === 0 && cluster.isolate("A"));
@@ -118,8 +113,10 @@ Deno.test("a slow command whose output has gone stale runs again with its whole 
   assertEquals(lastChosen(cluster), excerptOf(value));
 });
 
-Deno.test("cutsLongArguments must be a boolean", () => {
-  const create = (cutsLongArguments: boolean) => new (machine({ ...WHOLE, cutsLongArguments }))();
-  assertThrows(() => create("yes" as never), Error, "cutsLongArguments of lengths");
-  create(false);
+Deno.test("a machine that sets cutsLongArguments runs like any other", () => {
+  for (const cutsLongArguments of [true, false]) {
+    const cluster = new MachineCluster(machine({ ...OPTIONS, cutsLongArguments }));
+    assertEquals(cluster.command("add", LONG).text, "5000");
+    assertEquals(lastChosen(cluster), excerptOf(add(LONG)));
+  }
 });

@@ -26,7 +26,7 @@ function sourceOf(functions: object = {}): string {
 /** Returns a machine as a node calls it. */
 export function createProgram(catalog: Catalog): Program {
   const { definition, model, calls } = catalog;
-  const { name, buildId, timeLimitMs, idempotencyTtlMs, cutsLongArguments = false } = definition;
+  const { name, buildId, timeLimitMs, idempotencyTtlMs } = definition;
   const handlers = new Handlers(definition);
   const { names } = handlers;
   const indexes = [...catalog.collections.values()].flatMap(({ indexes }) => indexes);
@@ -35,7 +35,6 @@ export function createProgram(catalog: Catalog): Program {
     name,
     timeLimitMs,
     idempotencyTtlMs,
-    cutsLongArguments,
     names,
     model,
     buildId,

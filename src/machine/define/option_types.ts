@@ -106,10 +106,7 @@ export interface MachineDefinition<
   readonly timeLimitMs?: number | undefined;
   /** How long a repeat with the same idempotency key gets the first answer, in milliseconds. The default is an hour. */
   readonly idempotencyTtlMs?: number | undefined;
-  /**
-   * Whether to replicate only the start of a command with over 4,000 characters, beside its writes. That speeds up bulk
-   * loads, but logs and events then lack the rest.
-   */
+  /** @deprecated It has no effect, because long arguments are never replicated. */
   readonly cutsLongArguments?: boolean;
   /** Throws or returns `false` if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(collections: ReadonlyCollections<NoInfer<S>>): void;

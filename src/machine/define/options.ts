@@ -69,7 +69,7 @@ function checkOptions(given: MachineDefinition<Schema, object, object>): void {
 }
 
 function checkSettings(given: MachineDefinition<Schema, object, object>): void {
-  const { name, buildId, cutsLongArguments = false } = given;
+  const { name, buildId } = given;
   const timeLimitMs = given.timeLimitMs ?? DEFAULT_TIME_LIMIT_MS;
   const ttlMs = given.idempotencyTtlMs ?? DEFAULT_IDEMPOTENCY_TTL_MS;
   // Peers would reject messages with an invalid name as malformed.
@@ -84,7 +84,6 @@ function checkSettings(given: MachineDefinition<Schema, object, object>): void {
   if (!(Number.isInteger(ttlMs) && ttlMs >= 1000 && ttlMs <= MAX_IDEMPOTENCY_TTL_MS)) {
     throw invalid("idempotencyTtlMs", ttlMs, `a whole number from 1000 to ${MAX_IDEMPOTENCY_TTL_MS}`);
   }
-  if (typeof cutsLongArguments !== "boolean") throw invalid("cutsLongArguments", cutsLongArguments, "true or false");
   if (buildId !== undefined && (typeof buildId !== "string" || buildId === "")) {
     throw invalid("buildId", buildId, "text, such as the ID of a commit");
   }

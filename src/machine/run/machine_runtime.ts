@@ -8,7 +8,7 @@ import { Queries } from "./queries/queries.ts";
 import { CallRouting } from "../deploys/call_routing.ts";
 import type { CommandSource } from "./commands/entry_run.ts";
 import type { Entry } from "../../store/entry.ts";
-import type { CommandCall, CommitResult, OperationResult, Update } from "../../store/operations.ts";
+import type { CommandCall, CommitResult, OperationResult } from "../../store/operations.ts";
 import type { Hello } from "../../protocol/heartbeat.ts";
 import { Speculation } from "./commands/speculation.ts";
 import { Rollout } from "../deploys/rollout.ts";
@@ -69,11 +69,6 @@ export class MachineRuntime {
     this.queries.screen = (call) => this.routing.screenQuery(call);
     this.#trialLog = new TrialLog(node, rollout.trial);
     this.reports = new MachineReports(node, this);
-  }
-
-  /** Returns whether this node would truncate the update's long argument when it puts the update in an entry. */
-  cuts(update: Update): boolean {
-    return this.#runner.mayCut(update);
   }
 
   /** Returns the result of an applied command as its client gets it. */

@@ -131,7 +131,7 @@ export class FlowControl implements Links {
     if (!this.isReady) return false;
     if (bytes <= SMALL_BYTES) return true;
     // The leader runs the command itself, so no peer needs its argument.
-    if (this.node.promisedEarlier && this.node.execution.runtime?.cuts(update)) return true;
+    if (this.node.promisedEarlier && update.kind === "command") return true;
     // The window may have grown while the update was queued.
     if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
       this.#large.release(update);

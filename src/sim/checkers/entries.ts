@@ -27,8 +27,8 @@ export class ValidityChecker implements Checker {
 
   proposed(value: string): void {
     this.#proposed.add(value);
-    // An entry has only the start of a report whose results run right after it.
-    if (value.startsWith('[".actions.finish"')) this.#proposed.add(excerptOf(value));
+    // An entry has only the start of a long command, and of a report whose results run right after it.
+    if (value.startsWith("[")) this.#proposed.add(excerptOf(value));
   }
 
   requested(request: ClientRequest): void {

@@ -18,7 +18,7 @@ import type { CommandRun } from "../../../protocol/messages.ts";
 import type { Entry } from "../../../store/entry.ts";
 import { rejectionOf } from "../../../store/predecessors.ts";
 import { isConditional } from "../../../store/conditions.ts";
-import { excerptOf, MAX_CHANGE_BYTES, SMALL_BYTES, USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
+import { excerptOf, MAX_CHANGE_BYTES, USUAL_BYTES_PER_MS } from "../../../store/limits.ts";
 import {
   type Commit,
   type Invocation,
@@ -28,7 +28,7 @@ import {
 } from "../../../store/operations.ts";
 import type { Refusal } from "../../../store/refusals.ts";
 import { outputBytes, updateBytes } from "../../../store/sizes.ts";
-import { looksBuiltIn, rowNamedBy } from "../built_ins.ts";
+import { rowNamedBy } from "../built_ins.ts";
 import { callOf } from "../call.ts";
 import type { MachineNode } from "../runtime_node.ts";
 import type { Scheduler } from "../scheduler.ts";
@@ -41,6 +41,8 @@ import { Reservation } from "./reservation.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. Long enough for an election. */
 const PRIORITY_MS = 10_000;
+/** An entry has a command of up to this many characters whole, so that logs and events can show it. */
+const MAX_SHOWN_LENGTH = 4000;
 
 /**
  * What the node has selected for an entry, and the limits that it sets.
@@ -93,7 +95,7 @@ export class CommandRunner implements RunParts {
       (run.instanceNumber < instanceNumber && state.changedIn < run.instanceNumber);
     invariant(isCurrent, "an output is proposed only for the state on which its command ran");
     // The run keeps the whole texts, because a slow command may have to run again.
-    const operations = run.operations.map((one) => one.kind === "commit" && this.#shouldCut(one) ? cut(one) : one);
+    const operations = run.operations.map((one) => one.kind === "commit" && isLong(one.call) ? cut(one) : one);
     return { ...entry, operations, ...(run.now > now && { now: run.now }), ...(run.reserves && { reservedBy: name }) };
   }
 
@@ -102,17 +104,6 @@ export class CommandRunner implements RunParts {
     if (isInvocation(item) || item.kind === "commit") return item;
     const refusal = refusalOfWrite(item, this.node.state.data);
     return refusal === null ? item : rejectionOf(item, refusal);
-  }
-
-  /** Returns whether the machine has asked to keep this long argument out of entries. */
-  mayCut(item: Item): boolean {
-    return this.node.state.program.cutsLongArguments && item.kind === "command" && item.text.length > SMALL_BYTES &&
-      !looksBuiltIn(callOf(item));
-  }
-
-  /** The node that answers the client looks an unknown name up in its own build, so it must parse that call. */
-  #shouldCut({ call, failure }: Commit): boolean {
-    return this.mayCut(call) && failure?.code !== "unknown_name";
   }
 
   /** Returns whether the machine's state is the one that it had in an instance. */
@@ -237,6 +228,11 @@ function idOf(operation: Operation): string {
 /** The entry then has the results of a worker's report in its writes and in its timers, and needs no third copy. */
 function precedesItsTimers(call: Invocation, next: Done | undefined): boolean {
   return next?.kind === "ran" && next.call.kind === "timer" && rowNamedBy(callOf(call))?.addsDueTimers === true;
+}
+
+/** Replicas read only the name of a client's command, but the argument of maintenance. */
+function isLong(call: Invocation): boolean {
+  return call.kind === "command" && call.text.length > MAX_SHOWN_LENGTH;
 }
 
 /** Replicas apply only the writes of a commit, so an entry can do without the argument. */
