@@ -5,7 +5,7 @@ import { MACHINE_PREFIX } from "../machine/machine_keys.ts";
 import { runsInFullStore } from "../machine/run/built_ins.ts";
 import { callOf, isCommand } from "../machine/run/call.ts";
 import { refusalOfWrite, UNLIMITED } from "../machine/run/commands/commits.ts";
-import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/kept_answers.ts";
+import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/answer_rows.ts";
 import { writesToEnd } from "../machine/run/commands/outputs.ts";
 import { MachineData } from "../machine/run/machine_data.ts";
 import type { MachineState } from "../machine/run/machine_state.ts";

@@ -14,8 +14,6 @@ const CODES = {
   too_many_keys: ["no_room", "unavailable"],
   /** No quorum has enough disk space or memory. */
   shortage: ["no_room", "unavailable"],
-  /** The answers that are kept for idempotency keys have used up their share of the store. */
-  answers_full: ["no_room", "unavailable"],
   key_reused: ["refused", "argument"],
   /** The answer for the idempotency key belongs to another version of the command. */
   key_answered: ["refused", "argument"],
@@ -178,10 +176,6 @@ export const REFUSALS = {
   resultsFull: () => ({
     code: "results_full",
     text: "too many long results are kept for retries: try again in a minute, and reuse clients",
-  }),
-  answersFull: (bytes: number, token?: string) => ({
-    code: "answers_full",
-    text: `the idempotency keys${token ? ` of token ${token}` : ""} fill their share of the store with ${bytes} bytes`,
   }),
   duplicate: () => ({ code: "unavailable", text: "its session did not take it: open a new one, and try again" }),
   outOfOrder: () => ({ code: "out_of_order", text: "an earlier write of this client has not finished: try again" }),

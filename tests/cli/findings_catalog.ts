@@ -530,7 +530,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   write_refused: {
     meaning: "A write did not fit, although none of the store's limits is near.",
     fails: ["PaxosShortage"],
-    next: "Delete keys, or raise the quota. If it names idempotency keys, lower `idempotencyTtlMs`.",
+    next: "Delete keys, or raise the quota.",
   },
   wrong_secret: {
     meaning: "A peer or this client has another secret, or none.",

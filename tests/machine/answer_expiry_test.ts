@@ -1,10 +1,14 @@
-import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/kept_answers.ts";
-import { TIME_DIGITS } from "../../src/machine/timers/timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/answer_rows.ts";
+import { paddedTime } from "../../src/machine/timers/timer_rows.ts";
+import { batchCommand } from "../../src/machine/run/call.ts";
 import { TIMER_PREFIX } from "../../src/machine/machine_keys.ts";
+import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+import { MAX_GROWN_ENTRY_BYTES } from "../../src/store/limits.ts";
 import type { Step } from "../../src/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";
-import { till } from "./till.ts";
+import { till, TTL_MS } from "./till.ts";
 
 const add = (name: string, idempotencyKey: string) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
 const count = ({ nodes }: MachineCluster, prefix: string) => [...nodes[0]!.state.store.rows.withPrefix(prefix)].length;
@@ -33,12 +37,97 @@ Deno.test("idempotent answers expire while a migration waits for the space that 
 
 Deno.test("expiring a backlog of idempotent answers does not starve timers", () => {
   const cluster = new MachineCluster(till());
-  const time = String(START_MS).padStart(TIME_DIGITS, "0");
-  const keys = Array.from({ length: 1600 }, (_, n) => `${IDEMPOTENCY_PREFIX}e/${time}//${String(n).padEnd(90, "-")}`);
+  const time = paddedTime(START_MS);
+  const keys = Array.from({ length: 1600 }, (_, n) => `${IDEMPOTENCY_PREFIX}${time}//${String(n).padEnd(90, "-")}`);
   const steps: Step[] = keys.map((key) => ({ op: "set", key, value: "1" }));
   steps.push({ op: "set", key: `${TIMER_PREFIX}${time}.1.0.0`, value: '["note",1]' });
   cluster.run(500);
   cluster.submit({ value: null, steps, restores: true });
   assert(cluster.runUntil(() => count(cluster, "_machine/notes/") === 1, 5000));
   assert(count(cluster, IDEMPOTENCY_PREFIX) > 0);
+});
+
+const tick = (idempotencyKey: string, argument = "1") => ({ value: `["tick",${argument}]`, idempotencyKey });
+const restore = (cluster: MachineCluster, rows: readonly (readonly [key: string, value: string])[]) => {
+  const steps: Step[] = rows.map(([key, value]) => ({ op: "set", key: IDEMPOTENCY_PREFIX + key, value }));
+  assertEquals(cluster.write({ value: null, steps, restores: true }).outcome, "chosen");
+};
+
+for (const [before, after] of [[40_000, 3000], [20_000, 3_600_000]] as const) {
+  Deno.test(`an answer stays for its own time after a deploy changes idempotencyTtlMs from ${before} to ${after}`, () => {
+    const cluster = new MachineCluster(till({ idempotencyTtlMs: before }));
+    const startMs = cluster.nowMs;
+    const { text } = cluster.write(tick("k"));
+    cluster.Machine = till({ idempotencyTtlMs: after });
+    cluster.restart(NAMES);
+    cluster.run(startMs + before - 200 - cluster.nowMs);
+    assertEquals(cluster.write(tick("k")).text, text);
+    assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, before / 4 + 10_000));
+  });
+}
+
+for (const jumpMs of [30 * 86_400_000, 15_000, -30 * 86_400_000]) {
+  Deno.test(`answers stay for their time, and then expire, if all clocks jump by ${jumpMs} ms`, () => {
+    const ttlMs = 20_000;
+    let wallMs = START_MS;
+    const cluster = new MachineCluster(till({ idempotencyTtlMs: ttlMs }), { wallMs: () => wallMs });
+    const startMs = cluster.nowMs;
+    const { text } = cluster.write(tick("before"));
+    wallMs += jumpMs;
+    cluster.run(3000);
+    const later = cluster.write(tick("after"));
+    while (cluster.nowMs < startMs + ttlMs - 1200) {
+      cluster.run(1000);
+      assertEquals([cluster.write(tick("before")).text, cluster.write(tick("after")).text], [text, later.text]);
+    }
+    assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, ttlMs));
+  });
+}
+
+Deno.test("an answer in the layout of 0.9 is honoured until its time, and leaves no row behind", () => {
+  const cluster = new MachineCluster(till());
+  cluster.write(add("a", "new"));
+  const answer = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
+  const expiry = `e/${paddedTime(START_MS + 30_000)}//k`;
+  restore(cluster, [["a//k", answer], [expiry, "256"], ["bytes", "256"], ["bytes/", "256"]]);
+  cluster.run(29_000 - cluster.nowMs);
+  assertEquals(cluster.write(tick("k", "9007199254740992")).text, "1");
+  assertEquals(cluster.write(tick("k", "9007199254740994")).code, "key_reused");
+  cluster.run(5000);
+  assertEquals(count(cluster, IDEMPOTENCY_PREFIX), 1);
+  assertEquals(cluster.write(tick("k")).outcome, "chosen");
+});
+
+longTest("more long answers than a call may read expire together", () => {
+  const cluster = new MachineCluster(till());
+  const key = (n: number) => `${paddedTime(START_MS + TTL_MS / 4)}//${n}`;
+  const answer = JSON.stringify({ result: "x".repeat(99_000) });
+  for (let n = 0; n < 110; n += 10) restore(cluster, Array.from({ length: 10 }, (_, more) => [key(n + more), answer]));
+  assertEquals(count(cluster, IDEMPOTENCY_PREFIX), 110);
+  assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, TTL_MS / 2));
+});
+
+longTest("expiry keeps up with clients that fill the largest entries with new idempotency keys", () => {
+  const sizes = { ...DEFAULT_SIZES, entry: MAX_GROWN_ENTRY_BYTES };
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 1000, commands: { n() {} } }), { latencyMs: 40 }, {
+    sizes,
+  });
+  let keys = 0;
+  const send = () => {
+    const batch = Array.from({ length: 40 }, () => ['["n"]', (keys++).toString(36)] as const);
+    return cluster.submit({ value: batchCommand("b"), batch });
+  };
+  let calls = Array.from({ length: 60 }, send);
+  const keysBySecond: number[] = [];
+  for (let second = 0; second < 10; second++) {
+    keysBySecond.push(keys);
+    for (let step = 0; step < 200; step++) {
+      cluster.run(5);
+      calls = calls.map((call) => call.outcome === undefined ? call : send());
+    }
+  }
+  assert(keys > 50_000, `only ${keys} keys were sent`);
+  const stored = count(cluster, IDEMPOTENCY_PREFIX);
+  const recent = keys - keysBySecond.at(-2)!;
+  assert(stored > 0 && stored <= recent, `${stored} answers are stored, and ${recent} keys are recent`);
 });

@@ -1,8 +1,7 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import type { ProposedResult } from "../../src/protocol/requests.ts";
-import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/machine/run/commands/kept_answers.ts";
-import { Call } from "../../src/machine/run/call.ts";
-import { programOf } from "../../src/machine/program.ts";
+import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/answer_rows.ts";
+import { KeptAnswers } from "../../src/machine/run/commands/kept_answers.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";
@@ -29,7 +28,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(names.map((name) => answerOf(cluster.write(add(name)))), first);
     assertEquals(cluster.write(add("b", "a")).code, "key_reused");
     assertEquals(cluster.everywhere("counts"), { a: 1, long: 1 });
-    cluster.run(15_000);
+    cluster.run(15_000 + TTL_MS / 4);
     assertEquals(keptRows(cluster), []);
     cluster.write(add("a"));
     assertEquals(cluster.everywhere("counts").a, 2);
@@ -57,17 +56,30 @@ Deno.test("a repeat with an idempotency key may format its JSON differently, but
   }
 });
 
-Deno.test("a token out of space for idempotency keys gets new ones refused, but not repeats or other tokens", () => {
+Deno.test("one token's answers take a row each and may fill the store, which refuses new keys until they expire", () => {
   const cluster = new MachineCluster(till());
   cluster.write({ value: null, steps: [], quota: 8000 });
-  const outcomes = Array.from({ length: 20 }, (_, n) => cluster.write(add("a", `k${n}`)));
-  assertEquals(outcomes.at(-1)!.code, "answers_full");
-  assert(cluster.node("A").state.store.bytes < 2500);
-  assert(JSON.stringify(cluster.node("A").execution.health.status(null)).includes("lower idempotencyTtlMs"));
-  assertEquals(answerOf(cluster.write(add("a", "k0"))), answerOf(outcomes[0]!));
-  const update = { ...add("b", "k0"), session: [cluster.node("A").instanceNumber, "s", 1] as const };
-  cluster.request("A", { operation: "propose", requestId: "1", update, token: "other", timeoutMs: 5000 });
-  assertEquals(cluster.everywhere("counts"), { a: outcomes.filter(({ code }) => code === undefined).length, b: 1 });
+  const { state, execution } = cluster.node("A");
+  const tick = (n: number): ProposedResult => {
+    const id = `${n}-${cluster.nowMs}`.replace(".", "").slice(0, 16);
+    const update = {
+      value: '["tick"]',
+      idempotencyKey: `k${n}`,
+      session: [cluster.node("A").instanceNumber, id, 1] as const,
+    };
+    const answers = cluster.request("A", { operation: "propose", requestId: id, update, token: "t", timeoutMs: 5000 });
+    cluster.run(50);
+    return answers.at(-1) as ProposedResult;
+  };
+  const outcomes = Array.from({ length: 130 }, (_, n) => tick(n));
+  assertEquals(outcomes.at(-1)!.code, "values_full");
+  assert(state.store.bytes > state.quota);
+  assertEquals(keptRows(cluster).length, outcomes.filter(({ outcome }) => outcome === "chosen").length);
+  assert(JSON.stringify(execution.health.status(null)).includes("lower idempotencyTtlMs"));
+  assertEquals(answerOf(tick(0)), answerOf(outcomes[0]!));
+  cluster.run(1.25 * TTL_MS + 2000);
+  assertEquals(keptRows(cluster), []);
+  assertEquals(tick(129).outcome, "chosen");
 });
 
 Deno.test("a full store refuses idempotent calls whose answer does not fit, but not those that free space", () => {
@@ -173,13 +185,4 @@ Deno.test("an idempotency key distinguishes large integers that parse to the sam
   assertEquals(answerOf(send('{"b": -1000000000000000000000.0, "a": 0.09007199254740992E+17}')), answerOf(first));
   assertEquals(send('{"a":9007199254740993,"b":-1e21}').code, "key_reused");
   assertEquals(send('{"a":9007199254740992,"b":-1000000000000000000001}').code, "key_reused");
-});
-
-Deno.test("a stored answer is found by the hash with which it was saved", () => {
-  const kept = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
-  const rows = { get: (key: string) => [key, kept] } as never;
-  const answers = new KeptAnswers(rows, 1_000_000, () => TTL_MS, programOf(new (till())())!);
-  const screen = (digits: string) => answers.screen(new Call("command", `["tick",${digits}]`));
-  assertEquals(screen("9007199254740992")?.result, "1");
-  assertEquals(screen("9007199254740994")?.failure?.code, "key_reused");
 });

@@ -8,7 +8,7 @@ const MACHINE = "src/machine/";
  */
 const RUNTIME_FILES: readonly RegExp[] = [
   /^run\/(\w*runtime\w*|background_work|call_counts|maintenance|reports|scheduler|time_\w+)\.ts$/,
-  /^run\/commands\/(batch_output|command_runner|entry_\w+|reservation|speculation)\.ts$/,
+  /^run\/commands\/(answer_expiry|batch_output|command_runner|entry_\w+|reservation|speculation)\.ts$/,
   /^run\/queries\/(?!read_set\.ts)/,
   /^deploys\/(?!(bound_calls|build_id|build_record|data_version|deploy_record|layout|lost_collections|objections)\.ts)/,
   /^indexes\/(index_health|indexer)\.ts$/,

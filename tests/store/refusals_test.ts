@@ -20,7 +20,6 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
   otherInstance: [[2, 1], "condition", "instance 2 decided the value, not instance 1"],
   sessionsFull: [[], "busy", "too many clients"],
   resultsFull: [[], "busy", "too many long results are kept for retries: try again in a minute, and reuse clients"],
-  answersFull: [[1, "t"], "no_room", "the idempotency keys of token t fill their share of the store with 1 bytes"],
   duplicate: [[], "busy", "its session did not take it: open a new one, and try again"],
   deletesCommand: [
     [["x"]],

@@ -4,7 +4,7 @@ import type { Program } from "../program.ts";
 import { setRecurrences } from "../timers/recurrences.ts";
 import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/timer_calls.ts";
 import type { Rows, Workspace } from "./workspace.ts";
-import { expireAnswers } from "./commands/kept_answers.ts";
+import { expireAnswers } from "./commands/answer_rows.ts";
 import { correctMisfits, keepSoleBuild, migrate, takeOver } from "../deploys/deploy_record.ts";
 import {
   actionsDue,

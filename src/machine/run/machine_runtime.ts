@@ -45,11 +45,12 @@ export class MachineRuntime {
     due: (now, maxBytes, others) => this.background.due(now, maxBytes, others),
     dueAfter: (call, output) => this.background.dueAfter(call, output),
     refusalOf: (call) => this.routing.refusalOf(call),
-    speculate: (items, lacksSpace, limitMs) =>
+    speculate: ({ items, now, lacksSpace }, limitMs) =>
       new Speculation(this.node, this.rollout, {
+        now,
         migrates: items.some((item) => item.kind === "maintenance" && isMigration(item)),
         lacksSpace,
-        idempotencyTtlMs: () => this.#maintenance.idempotencyTtlMs,
+        idempotencyTtlMs: () => this.#maintenance.answerExpiry.ttlMs,
         pageLimits: () => this.background.pageLimits(limitMs),
         refusalInDeploy: (error) => this.routing.refusalOfField(error),
       }),

@@ -2,7 +2,7 @@ import { isResultKey } from "../timers/timer_rows.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { commandOf } from "../timers/timer_queue.ts";
 import { describeText } from "../../store/entry_text.ts";
-import { expiryCall } from "./commands/kept_answers.ts";
+import { AnswerExpiry } from "./commands/answer_expiry.ts";
 import { recurrenceCall } from "../timers/recurrences.ts";
 import { isMigration } from "./maintenance_updates.ts";
 import type { CommitResult, MaintenanceCall } from "../../store/operations.ts";
@@ -11,14 +11,8 @@ import type { MachineNode } from "./runtime_node.ts";
 
 /** The pause after maintenance was refused, so that a persistent failure does not fill the chain with retries. */
 const RETRY_MS = 5000;
-/** How often recurrences and expired answers are checked. Checking after every entry would slow down commands. */
+/** How often recurrences are checked. Checking after every entry would slow down commands. */
 const COMPARE_INTERVAL_MS = 100;
-/**
- * How long a node leaves expired answers to the proposer of the last entry, in units of `syncIntervalMs`. No timer
- * fires when an answer expires, so a follower might otherwise notice the expiry first, and take over the leadership by
- * proposing it.
- */
-const FOLLOWER_DELAY_INTERVALS = 3;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
 /** How many failures of one entry are logged singly, if their rows have the details. */
@@ -30,28 +24,17 @@ const MAX_LINES = 5;
  * @internal
  */
 export class Maintenance {
+  readonly answerExpiry: AnswerExpiry;
   #retryAtMs = -Infinity;
   #compareAtMs = -Infinity;
-  #checkExpiryAtMs = -Infinity;
-  #hasProposedLast = false;
 
-  constructor(private readonly node: MachineNode) {}
+  constructor(private readonly node: MachineNode) {
+    this.answerExpiry = new AnswerExpiry(node);
+  }
 
   heartbeatFields(): Pick<Hello, "recurring"> {
     const { recurring } = this.node.state.program;
     return recurring.length > 0 ? { recurring: fnv1a(JSON.stringify(recurring)) } : {};
-  }
-
-  /**
-   * The longest time for keeping answers that any member's build declares. Every proposer uses this maximum, so no
-   * answer expires early during a deploy that changes the time.
-   */
-  get idempotencyTtlMs(): number {
-    const { peers, state: { program }, membership: { heartbeats } } = this.node;
-    return Math.max(
-      program.idempotencyTtlMs,
-      ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0),
-    );
   }
 
   next(): MaintenanceCall | null {
@@ -63,14 +46,8 @@ export class Maintenance {
     return null;
   }
 
-  /** Returns the call that deletes the next page of expired answers. It needs none of the machine's code. */
   nextExpiry(now: number): MaintenanceCall | null {
-    const { env, settings, state: { store } } = this.node;
-    if (env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
-    const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
-    const update = expiryCall(store.rows, now - delayMs);
-    if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
-    return update;
+    return this.node.env.now() < this.#retryAtMs ? null : this.answerExpiry.next(now);
   }
 
   /**
@@ -90,8 +67,8 @@ export class Maintenance {
    * space, and is not logged here.
    */
   applied(results: readonly CommitResult[]): void {
-    const { env, name, out, paxos, state: { store } } = this.node;
-    this.#hasProposedLast = paxos.learner.chosenId?.node === name;
+    const { env, out, state: { store } } = this.node;
+    this.answerExpiry.applied(results);
     let count = 0;
     for (const result of results) {
       const { call } = result.operation;

@@ -11,6 +11,7 @@ import type { Rollout } from "../deploys/rollout.ts";
 import { bytesByToken } from "../../store/growth_by_token.ts";
 import { OVERLONG_ADVICE } from "../../store/refusals.ts";
 import { machineReport, rolloutTroubles, unusableBuildFindings } from "../deploys/rollout_report.ts";
+import { countAnswers } from "./commands/answer_rows.ts";
 import { TIMERS } from "../program.ts";
 import { timerActivity, timerReport } from "../timers/timer_report.ts";
 import type { TimerAudit } from "../timers/timer_audit.ts";
@@ -70,6 +71,14 @@ export class MachineReports {
       ...trialTroubles(node, rollout.trial),
     ];
     return { ...machineReport(node, rollout), timers: timerReport(node, background.waiting), troubles };
+  }
+
+  /** What an operator can do about a full store, besides raising the quota. */
+  get adviceToFreeSpace(): string {
+    const { rows } = this.node.state.store;
+    return countAnswers(rows) > rows.size / 2
+      ? "lower idempotencyTtlMs and wait for the answers of idempotency keys to expire, which are most of the keys"
+      : "delete keys, run commands that delete items";
   }
 
   usage(): Pick<StoreUsage, "commandBytes" | "indexBytes"> {

@@ -86,7 +86,7 @@ function reportFullStore(node: ServingNode, refusal: Refusal): string {
   // Newer refusals may have displaced the details from the session.
   const low = refusal.code === "shortage" ? tryParse(refusal.data ?? "") as LowResource[] | null : null;
   const { text, next } = low === null
-    ? { text: refusal.text, next: adviceFor(refusal, state.hasMachine) }
+    ? { text: refusal.text, next: adviceFor(refusal, node.execution.runtime?.reports.adviceToFreeSpace) }
     : refusalForSpace(bytes, low, peers.filter((peer) => heartbeats.of(peer) === null));
   node.execution.refusals.add({
     code: WRITE_REFUSED,
@@ -97,10 +97,8 @@ function reportFullStore(node: ServingNode, refusal: Refusal): string {
   return `${text}: ${next}`;
 }
 
-function adviceFor({ code }: Refusal, hasMachine: boolean): string {
-  if (code === "answers_full") return "raise the quota or wait until some expire, and lower idempotencyTtlMs";
+function adviceFor({ code }: Refusal, free = "delete keys"): string {
   if (code === "leases_full") return "revoke unused leases, which `paxos lease list` shows, or let keys share one";
-  const free = hasMachine ? "delete keys, run commands that delete items" : "delete keys";
   if (code === "too_many_keys") return `${free}, or combine small values`;
   return code === "shortage"
     ? `${free}, or see \`paxos doctor\``

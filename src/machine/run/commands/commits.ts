@@ -23,7 +23,7 @@ import { callOf } from "../call.ts";
 import type { MachineData } from "../machine_data.ts";
 import { isMigration } from "../maintenance_updates.ts";
 import type { Rows } from "../workspace.ts";
-import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
+import { IDEMPOTENCY_PREFIX } from "./answer_rows.ts";
 import { failed, writesToEnd } from "./outputs.ts";
 import { Overlay } from "./overlay.ts";
 

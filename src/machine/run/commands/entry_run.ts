@@ -35,7 +35,7 @@ export interface CommandSource {
   dueAfter(call: SingleCall, output: Output): readonly DueTimer[];
   /** Returns why this node's build must not run a call now. */
   refusalOf(call: Invocation): Refusal | null;
-  speculate(items: readonly Item[], lacksSpace: boolean, limitMs: number): Speculation;
+  speculate(job: Job, limitMs: number): Speculation;
 }
 
 export interface RunParts {
@@ -84,14 +84,14 @@ export class EntryRun {
   constructor(private readonly parts: RunParts, private readonly job: Job) {}
 
   run(): readonly Done[] {
-    const { items, source, lacksSpace, maxBytes } = this.job;
+    const { items, source, maxBytes } = this.job;
     this.#announce(items);
     this.tookMs = this.parts.timeLimit.run(this.#limitMs, (elapsedMs) => {
       // `TimeLimit.run` calls this function again if the host was paused, so discard the first attempt.
       [this.#done, this.#started] = [[], []];
       this.#running = this.#batch = undefined;
       this.#bytes = this.#usedMs = this.#position = 0;
-      this.#speculation = source.speculate(items, lacksSpace, this.#limitMs);
+      this.#speculation = source.speculate(this.job, this.#limitMs);
       this.#elapsedMs = elapsedMs;
       for (const item of items) if (this.#take(item) === "end" || this.#bytes >= maxBytes) break;
     });

@@ -27,6 +27,8 @@ export type PageLimits = Readonly<{ ms: number; writes: number; bytes: number }>
 
 /** What is known about an entry before its calls run. */
 export interface Outlook {
+  /** Its cluster time. */
+  readonly now: number;
   /** Whether it has a migration's page. */
   readonly migrates: boolean;
   /** Whether no quorum has disk space or memory to spare. */
@@ -49,7 +51,8 @@ const READS_PER_CHANGE = 10;
 export class Speculation {
   readonly #rows: Overlay;
   readonly #indexes: IndexOverlay;
-  readonly #answers: KeptAnswers;
+  /** Created for the first command with an idempotency key. */
+  #keptAnswers: KeptAnswers | undefined;
   readonly #version: number;
   readonly #switches: boolean;
   #freeBytes: number;
@@ -61,13 +64,17 @@ export class Speculation {
     private readonly rollout: Rollout,
     private readonly outlook: Outlook,
   ) {
-    const { quota, store, indexes, dataVersion, program } = node.state;
+    const { quota, store, indexes, dataVersion } = node.state;
     this.#rows = new Overlay(store.rows);
     this.#indexes = new IndexOverlay(indexes, { peek: (key) => this.#rows.get(key)?.[1] ?? null });
     this.#version = dataVersion.version;
-    this.#answers = new KeptAnswers(this.#rows, quota, outlook.idempotencyTtlMs, program);
     this.#switches = outlook.migrates && rollout.work === "switch";
     this.#freeBytes = outlook.lacksSpace ? 0 : Math.max(quota - store.bytes, 0);
+  }
+
+  get #answers(): KeptAnswers {
+    const { node: { state: { store, program } }, outlook: { now, idempotencyTtlMs } } = this;
+    return this.#keptAnswers ??= new KeptAnswers(this.#rows, store.rows, program, now, idempotencyTtlMs());
   }
 
   /** Whether the store is sure to take the writes so far, and a few more. */
@@ -118,8 +125,8 @@ export class Speculation {
       output = failed(this.outlook.refusalInDeploy(error) ?? this.#refusalFor(error, call));
     }
     if (call.kind === "command" && call.idempotencyKey !== undefined) {
-      const kept = this.#answers.writesFor(callOf(call), output, place.now);
-      output = withinLimit({ ...output, writes: [...output.writes, ...kept] }, call, place);
+      const kept = this.#answers.writeFor(callOf(call), output);
+      if (kept !== null) output = withinLimit({ ...output, writes: [...output.writes, kept] }, call, place);
     }
     this.#weight += keys.weight / READS_PER_CHANGE;
     const endsTimer = call.kind === "timer" && output.failure !== undefined && output.failure.code !== "unavailable";
