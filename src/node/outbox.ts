@@ -3,6 +3,7 @@ import type { ClientAddress, Effect } from "./ports.ts";
 import type { ClientResponse } from "../protocol/requests.ts";
 import { BaseOutbox, type BaseTimer } from "../paxos/chain/outbox.ts";
 import type { MachineTimer } from "../machine/run/runtime_node.ts";
+import { SentVotes } from "./sent_votes.ts";
 
 type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
 type ServiceTimer = "deadline" | "predecessor" | "expiry" | "status" | "live review";
@@ -33,6 +34,8 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
    * @internal
    */
   batch = 0;
+  /** @internal */
+  readonly votes: SentVotes = new SentVotes();
   #last: { readonly message: PeerMessage; readonly stamped: PeerMessage } | null = null;
   #hasReportedDelay = false;
 
@@ -50,6 +53,7 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
 
   /** Sends a message. A message to the node itself is delivered within the same step. */
   override send(to: string, message: PeerMessage, beforeSave = false): void {
+    if (message.type === "accepted") this.votes.sent(to, message.instanceNumber, message.proposalId);
     if (to === this.name) super.send(to, message);
     else if (this.maySend(message)) super.send(to, this.#withClusterId(message), beforeSave);
   }

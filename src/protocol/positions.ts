@@ -1,5 +1,6 @@
 // The requests that a node answers with its position.
 import type { Typed } from "../paxos/chain/messages.ts";
+import type { ProposalId } from "../paxos/instance/proposal_id.ts";
 
 /** Asks a node for its position. */
 export interface PositionRequestMessage extends Typed<"position_request"> {
@@ -27,6 +28,8 @@ export interface Position {
   readonly voter: string | null;
   /** Whether it has accepted a proposal there. */
   readonly hasAccepted: boolean;
+  /** Set if it has accepted only this proposal there, and has sent that vote only to the proposer. */
+  readonly privateVote?: ProposalId;
   /** Whether the node reaches a majority. */
   readonly hasQuorum?: boolean;
 }

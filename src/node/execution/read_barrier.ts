@@ -1,3 +1,4 @@
+import { type ProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Poll } from "../membership/polls.ts";
 import type { Requester } from "../replication/pending_updates.ts";
 import { InFlightMap } from "../../common/in_flight_map.ts";
@@ -22,12 +23,15 @@ export const MAX_READS = 1024;
 export const MAX_POLLS = 16;
 
 /**
- * Makes reads linearizable: it holds a read until the node has applied every update that was chosen before it began.
+ * Makes reads linearizable: it holds a read until the node has applied all that any node had learned when it began.
  *
  * Suppose the reader is at instance n. If n had been decided before the read began, a majority of its members would
  * have accepted it. Any other majority shares a member with that one, and this member would report that it has accepted
  * something in n or is past n. So if a majority answers and nobody reports this, the reader knows everything that was
  * chosen before the read.
+ *
+ * An update takes effect for clients when a node first learns it. So a private vote, which only its proposer can count,
+ * does not hold a read if that proposer reports that it is still counting.
  *
  * A master skips the poll: during its lease no other node can get a value chosen, or learn a decision before it does.
  */
@@ -141,7 +145,7 @@ export class ReadBarrier {
     return false;
   }
 
-  /** Returns whether this node knows everything that was chosen before the poll began. */
+  /** Returns whether this node knows everything that any node had learned when the poll began. */
   protected isCurrent(poll: Poll | null): boolean {
     const { isMaster, state: { members }, instanceNumber } = this.node;
     if (isMaster) return true;
@@ -150,8 +154,20 @@ export class ReadBarrier {
       const position = poll.answers.get(name);
       // Ignore a replaced storage ID, whose node may not know yet that it lost its vote.
       if (position === undefined || !members.isVoter(name, position.voter)) return false;
-      return position.instanceNumber < instanceNumber ||
-        (position.instanceNumber === instanceNumber && !position.hasAccepted);
+      if (position.instanceNumber !== instanceNumber) return position.instanceNumber < instanceNumber;
+      const { hasAccepted, privateVote } = position;
+      return !hasAccepted || (privateVote !== undefined && this.isStillCounted(poll, privateVote));
     });
+  }
+
+  /**
+   * Returns whether the process that made a proposal has answered from this node's instance, which it has thus not
+   * learned. A later process of that node has no private vote for the proposal, because it never uses the ID again.
+   */
+  protected isStillCounted({ answers }: Poll, proposalId: ProposalId): boolean {
+    const proposer = answers.get(proposalId.node);
+    const { instanceNumber, state: { members } } = this.node;
+    return proposer?.instanceNumber === instanceNumber && members.isVoter(proposalId.node, proposer.voter) &&
+      sameProposalId(proposer.privateVote ?? null, proposalId);
   }
 }

@@ -43,9 +43,11 @@ export class Polls {
 
   /** The position of this node. */
   get position(): Position {
-    const { instanceNumber, paxos } = this.node;
+    const { instanceNumber, paxos, out } = this.node;
     const voter = this.node.hasVote ? this.own.storageId : null;
-    return { instanceNumber, voter, hasAccepted: paxos.acceptor.acceptedId !== null };
+    const hasAccepted = paxos.acceptor.acceptedId !== null;
+    const privateVote = hasAccepted ? out.votes.privateIn(instanceNumber) : null;
+    return privateVote ? { instanceNumber, voter, hasAccepted, privateVote } : { instanceNumber, voter, hasAccepted };
   }
 
   /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. */
@@ -82,13 +84,14 @@ export class Polls {
   }
 
   /** Records a reply to an open poll. */
-  receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted, hasQuorum }: PositionMessage): void {
+  receiveAnswer(from: string, answer: PositionMessage): void {
+    const { poll, instanceNumber, voter } = answer;
     const open = poll === undefined ? undefined : this.#open.get(poll);
     if (open === undefined) return;
     // A replaced host may still answer. It is behind its successor, whose answer must stand.
     const known = open.answers.get(from);
     if (voter !== null && known?.voter && known.voter !== voter && known.instanceNumber > instanceNumber) return;
-    open.answers.set(from, { instanceNumber, voter, hasAccepted, ...(hasQuorum !== undefined && { hasQuorum }) });
+    open.answers.set(from, answer);
     if (instanceNumber > this.node.instanceNumber) this.node.peerIsAhead(from);
     open.answered();
   }

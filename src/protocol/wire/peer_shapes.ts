@@ -154,7 +154,7 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
   extension_request: [{ idleAt: whole(), number: whole() }],
   position: [
     { ...instance, voter: orNull(name), hasAccepted: flag },
-    { hasQuorum: flag, poll: whole(), isRoutine: flag, ticket: whole(), extended: whole() },
+    { privateVote: proposalId, hasQuorum: flag, poll: whole(), isRoutine: flag, ticket: whole(), extended: whole() },
   ],
   chunk: [{ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }],
   ack: [{ ...echoed, upTo: offset }],

@@ -3,11 +3,12 @@ import { EffectLoop } from "../../node/effect_loop.ts";
 import { decodeState } from "../../node/node_state.ts";
 import type { Input, Store } from "../../node/ports.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
+import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { ChainMessage, Position } from "../../protocol/messages.ts";
-import type { Poll } from "../../node/membership/polls.ts";
+import { type Poll, Polls } from "../../node/membership/polls.ts";
 import { ReadBarrier } from "../../node/execution/read_barrier.ts";
-import { MasterNode, PlainNode } from "../../mod.ts";
+import { FollowingNode, MasterNode, PlainNode } from "../../mod.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Subject } from "../storms/subject.ts";
 import { Host } from "../world/host.ts";
@@ -115,6 +116,28 @@ class NonMemberQuorumReads extends ReadBarrier {
   }
 }
 
+/** Reports every vote as private, even if the accept's learners got it too. */
+class SharedVotePolls extends Polls {
+  override get position(): Position {
+    const { acceptedId } = this.node.paxos.acceptor;
+    return acceptedId === null ? super.position : { ...super.position, privateVote: acceptedId };
+  }
+}
+
+/** Does not check whether the proposer has counted the votes meanwhile. */
+class UnaskedProposerReads extends ReadBarrier {
+  protected override isStillCounted(): boolean {
+    return true;
+  }
+}
+
+/** Trusts any process of the proposer's node. */
+class RestartedProposerReads extends ReadBarrier {
+  protected override isStillCounted({ answers }: Poll, { node }: ProposalId): boolean {
+    return answers.get(node)?.instanceNumber === this.node.instanceNumber;
+  }
+}
+
 function nodeWithReads(
   readsClass: typeof ReadBarrier,
   Base: typeof ReplicatedValue = PlainNode,
@@ -144,6 +167,28 @@ export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], 
     rule: "only the master counts the votes for its proposals, because it reads alone",
     ruleRef: "L6",
     ...withChange({ nodeClass: MasterWithLearners }, WITH_MASTER),
+  },
+  {
+    // B forwards x to leader A, counts A's vote and its own, and answers its client. A still waits for a vote, and reads
+    // beside its proposal.
+    name: "read-passes-shared-vote",
+    rule: "a read waits for a proposal whose votes have gone to another node than its proposer",
+    ruleRef: "M20",
+    ...withChange({ nodeClass: withParts(FollowingNode, { Polls: SharedVotePolls }) }),
+  },
+  {
+    // Leader A gets x chosen, and answers its client. B and C have only voted, and B reads with C's answer.
+    name: "read-passes-counted-vote",
+    rule: "a read passes a private vote only if its proposer answers that it is still counting",
+    ruleRef: "M20",
+    ...withChange({ nodeClass: nodeWithReads(UnaskedProposerReads, FollowingNode) }),
+  },
+  {
+    // Leader A gets x chosen, answers its client, and restarts without having saved the decision. B reads.
+    name: "read-trusts-restarted-leader",
+    rule: "only the process that made a proposal can tell that it has not learned it",
+    ruleRef: "M20",
+    ...withChange({ nodeClass: nodeWithReads(RestartedProposerReads, FollowingNode) }),
   },
   {
     // A and B choose x. A loses its disk. C reads, and A, which has no vote yet, answers that it has accepted nothing.

@@ -1,6 +1,7 @@
 // Linearizable quorum reads.
 import type { Position } from "../../../src/protocol/messages.ts";
 import { MAX_POLLS, MAX_READS } from "../../../src/node/execution/read_barrier.ts";
+import { FollowingNode } from "../../../src/mod.ts";
 import { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { accept, accepted } from "../../paxos/instance/ids.ts";
@@ -38,6 +39,60 @@ Deno.test("a read completes once a quorum is behind the reader or has accepted n
     );
     assertEquals(answers(node, from, { type: "position", poll, ...position }), isCurrent ? ["value null"] : [], what);
   }
+});
+
+/** Returns a cluster whose leader A has proposed x for a client of `writer`, and gets no vote for it. */
+function withOpenProposal(writer: string): VirtualCluster {
+  const cluster = new VirtualCluster({ nodeClass: FollowingNode, settings: { keepsLeader: true } });
+  cluster.run(1000);
+  cluster.propose("A", "old");
+  cluster.run(100);
+  cluster.isLost = (_from, to, { type }) => type === "accepted" && to === "A";
+  cluster.propose(writer, "x");
+  assert(cluster.runUntil(() => cluster.node("C").paxos.acceptor.acceptedId?.node === "A", 10));
+  return cluster;
+}
+
+function readSoon(cluster: VirtualCluster, name: string): string[] {
+  const responses = cluster.get(name);
+  cluster.run(5);
+  return responses.map(formatResult);
+}
+
+Deno.test("a leader and its followers read beside a proposal whose votes only the leader counts (M20)", () => {
+  const cluster = withOpenProposal("A");
+  assertEquals(["A", "B", "C"].flatMap((name) => readSoon(cluster, name)), Array(3).fill("value old"));
+});
+
+Deno.test("a leader does not read beside a proposal whose votes a follower counts too (M20)", () => {
+  assertEquals(readSoon(withOpenProposal("B"), "A").filter((result) => result !== "value x"), []);
+});
+
+Deno.test("a vote is private only if it is the node's first in its instance, and has one recipient (M20)", () => {
+  const privateVoteAfter = (...accepts: (readonly [id: string, fields: object])[]) => {
+    const node = begin(FollowingNode);
+    for (const [id, fields] of accepts) answers(node, id.at(-1)!, { ...accept(id, {}), ...fields });
+    return node.membership.polls.position.privateVote?.number;
+  };
+  const fast = { skipsPrepare: true };
+  assertEquals(privateVoteAfter(["1.B", fast]), 1);
+  assertEquals(privateVoteAfter(["1.B", fast], ["1.B", fast]), 1, "a retransmission");
+  assertEquals(privateVoteAfter(["1.B", {}]), undefined, "after phase 1");
+  assertEquals(privateVoteAfter(["1.B", { ...fast, learners: ["A"] }]), undefined, "a learner");
+  assertEquals(privateVoteAfter(["1.B", {}], ["1.B", fast]), undefined, "a repeat of a shared vote");
+  assertEquals(privateVoteAfter(["1.B", fast], ["2.C", fast]), undefined, "a second proposal");
+});
+
+Deno.test("a vote from before a restart is not private, even after a retransmission (M20)", () => {
+  const cluster = withOpenProposal("A");
+  const position = () => cluster.node("C").membership.polls.position;
+  assert(position().privateVote !== undefined);
+  let votes = 0;
+  cluster.isLost = (from, _to, { type }) => type === "accepted" && (from !== "C" || ++votes > 0);
+  cluster.crash("C");
+  cluster.start("C");
+  assert(cluster.runUntil(() => votes > 0, 200));
+  assertEquals([position().hasAccepted, position().privateVote], [true, undefined]);
 });
 
 Deno.test("a pending read needs a quorum of the new members after a membership change (M8)", () => {

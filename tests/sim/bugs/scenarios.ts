@@ -27,6 +27,13 @@ import {
 /** A and B choose x, and C hears nothing of it. */
 const C_MISSES_X = [writes(0, "A", "x"), drives("A", "B", isAnswered(0))];
 
+/** A becomes the leader, and acknowledges x. B and C have voted for it, and do not hear the decision. */
+const ONLY_LEADER_LEARNS_X = [
+  ...["1", "2", "3", "4", "5"].flatMap((value) => [writes(0, "A", value), drives("A", "BC", isAnswered(0))]),
+  writes(0, "A", "x"),
+  drives("A", "BC", isAnswered(0), "A>B sync", "A>C sync"),
+];
+
 /** The shop starts, and stores two items. */
 const STOCKS = [
   drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state.dataVersion!.isEmpty),
@@ -148,6 +155,12 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     holdsJoins: true,
     // D is not a member yet, and counts its own answer.
     steps: [...C_MISSES_X, catchesUp("D", "C"), reads(1, "D"), drives("D", "C", isAnswered(1))],
+  },
+  "read-passes-counted-vote": {
+    steps: [...ONLY_LEADER_LEARNS_X, reads(1, "B"), drives("B", "C", isAnswered(1))],
+  },
+  "read-trusts-restarted-leader": {
+    steps: [...ONLY_LEADER_LEARNS_X, ...restarts("A"), reads(1, "B"), drives("B", "AC", isAnswered(1))],
   },
   "session-table-forgets": {
     maxSessions: 1,
