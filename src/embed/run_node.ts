@@ -155,7 +155,7 @@ function configurationOf(options: RunOptions): ClusterConfiguration {
 async function start(options: RunOptions, resources: AsyncDisposableStack): Promise<EmbeddedNode> {
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   checkOptions(options);
-  const { temporary: isTemporary = false, master = false, guardQueries = true } = options;
+  const { temporary: isTemporary = false, master = false } = options;
   const log = withoutThrowing(options.log);
   const configuration = configurationOf(options);
   const names = [...configuration.nodes.keys()];
@@ -228,7 +228,7 @@ async function start(options: RunOptions, resources: AsyncDisposableStack): Prom
   const pageUrl = await page?.start(server, configuration, resources);
   const warning = machine && contextWarning();
   if (warning) warn(warning);
-  const client = resources.adopt(await openLocalClient(server, configuration, guardQueries), (client) => {
+  const client = resources.adopt(await openLocalClient(server, configuration), (client) => {
     routerOf(client).isStopping = true;
     client.close();
   });

@@ -49,10 +49,7 @@ export interface RunOptions {
   readonly listen?: string;
   /** Whether to allow a non-loopback address without a secret. */
   readonly insecure?: boolean;
-  /**
-   * With `false`, the queries of the node's own client run faster, but like the program's other code: an endless one
-   * blocks the process, and one that crashes it is not refused after the restart. They stay linearizable.
-   */
+  /** @deprecated It has no effect. Every query has the time limit. */
   readonly guardQueries?: boolean;
   /**
    * Serves the page at `/ui` and the routes that only read, on a port of loopback or on `HOST:PORT`. Other hosts get

@@ -378,7 +378,6 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
   override restore(saved: NodeState): void {
     super.restore(restorable(saved, this.state.members.save()));
     upgradeAcceptor(this.paxos.acceptor, this.state, this.instanceNumber);
-    if (this.paxos.acceptor.acceptedId !== null) this.out.votes.restored(this.instanceNumber);
     this.membership.restore(saved);
     this.replication.stateChecksums.restore(saved);
   }

@@ -23,7 +23,9 @@ export class SentVotes {
     this.#privateId = null;
   }
 
-  /** Returns the proposal if it is the only one with this node's vote in the instance, and only its proposer was told. */
+  /**
+   * Returns the proposal if it is the only one with this node's vote in the instance, and only its proposer was told.
+   */
   privateIn(instanceNumber: number): ProposalId | null {
     return instanceNumber === this.#instanceNumber ? this.#privateId : null;
   }

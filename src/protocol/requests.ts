@@ -160,16 +160,6 @@ export interface SeenAnswer {
   readonly hash: number;
 }
 
-/**
- * The instance of a command that a query must see.
- *
- * @internal
- */
-export interface ReadToken {
-  readonly clusterId: string;
-  readonly instance: number;
-}
-
 /** Reads a value. */
 export interface GetRequest extends Request<"get"> {
   /** The key to read. Absent for the default key. */
@@ -349,10 +339,3 @@ export type ClientRequest =
  * @internal
  */
 export const IN_PROCESS: unique symbol = Symbol("in process");
-
-/**
- * Marks a request from the node's own process whose queries need no time limit and no crash marker.
- *
- * @internal
- */
-export const UNGUARDED: unique symbol = Symbol("unguarded");

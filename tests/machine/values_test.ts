@@ -113,7 +113,7 @@ Deno.test("a call fails and changes nothing if its conversion returns what JSON 
 });
 
 systemTest("a client's calls fail if JSON would alter them: alone, in batches, as direct reads and live", async () => {
-  await using node = await runNode({ machine: Box, temporary: true, master: true, guardQueries: false });
+  await using node = await runNode({ machine: Box, temporary: true, master: true });
   using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
   for (const client of [node.client, remote]) {
     const box = client.connect(Box);

@@ -4,14 +4,13 @@ import { CallSender } from "../../src/client/calls/call_sender.ts";
 
 const { query } = CallSender.prototype;
 
-CallSender.prototype.query = function (name, text, options, token, isOnlyCall) {
+CallSender.prototype.query = function (name, text, options, token) {
   return query.call(
     this,
     name,
     text,
     options,
     typeof token === "string" ? token.replace(/\d+$/, "0") : token,
-    isOnlyCall,
   );
 };
 

@@ -16,12 +16,14 @@ const MAX_LIMIT = 60;
 /** A repeat is of one of this many latest commands with a key, so that some overlap their first attempt. */
 const REPEATABLE = 20;
 const REQUIRED = [
-  ...["batches of commands", "keys in batches", "batches of queries"].flatMap((path) => [
+  ...["batches of commands", "keys in batches"].flatMap((path) => [
     `remote ${path}`,
     `embedded ${path}`,
   ]),
+  "remote batches of queries",
   "remote batches of token queries",
   "embedded direct reads",
+  "embedded direct token reads",
 ];
 
 /** Sends bursts without waiting for their outcomes, so that a paused node finds new calls when it resumes. */

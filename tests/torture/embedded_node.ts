@@ -12,7 +12,7 @@ export async function serve(onEvent: (event: NodeEvent) => void = () => {}): Ret
   const flag = { type: "boolean" } as const;
   const { positionals: [, name], values } = parseArgs({
     allowPositionals: true,
-    options: { config: text, node: text, master: flag, join: flag, quiet: flag, unguarded: flag },
+    options: { config: text, node: text, master: flag, join: flag, quiet: flag },
   });
   // Node.js queues what a full pipe does not take, and a kill would lose it.
   (process.stdout as { _handle?: { setBlocking?(blocks: boolean): void } })._handle?.setBlocking?.(true);
@@ -21,7 +21,6 @@ export async function serve(onEvent: (event: NodeEvent) => void = () => {}): Ret
     config: values.config!,
     master: values.master ?? false,
     join: values.join ?? false,
-    guardQueries: !values.unguarded,
     ...values.node !== undefined && { machine: (await import(pathToFileURL(values.node).href)).default },
     // The checker reads the chosen entries, also with a secret.
     verbose: true,

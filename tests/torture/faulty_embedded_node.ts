@@ -34,8 +34,6 @@ prototype.emit = function (event, ...args) {
 
 // Only the project's copy of a state machine can import the package.
 process.argv = process.argv.map((arg) => arg.endsWith("journal.ts") ? join(import.meta.dirname!, basename(arg)) : arg);
-// As in node.ts, only one node keeps the time limit for its own client.
-if (process.argv[3] !== "B") process.argv.push("--unguarded");
 const { client } = await serve((event) => {
   if (event.kind === "saved") delaySave(faults);
   if (event.kind !== "chosen") return;

@@ -1,7 +1,7 @@
 // Makes the calls of `torture --commands`, in the test's process or in a node's. It runs on Node.js too.
 import { CallError, type PaxosClient } from "@paxos/paxos/client";
 import type { Router } from "../../src/client/routing/router.ts";
-import { observeResponses } from "./responses.ts";
+import { observeDirectReads, observeResponses } from "./responses.ts";
 import type Journal from "./keyed_journal.ts";
 
 /** Short enough that some outcomes are unknown. */
@@ -83,7 +83,6 @@ function failureOf(error: unknown): Result {
 /** Outcomes do not say whether a call was part of a batch, so this looks inside the client. */
 function observePaths(client: PaxosClient, count: (path: string, count: number) => void): void {
   const router: Router = Reflect.get(client, Symbol.for("paxos.router"));
-  const { local } = router.exchange;
   // A batch may be sent to several nodes.
   const counted = new WeakSet<object>();
   observeResponses(router, (question, response) => {
@@ -99,13 +98,7 @@ function observePaths(client: PaxosClient, count: (path: string, count: number) 
     count(`${kind} in batches`, batch.length);
     if (kind === "commands") count("keys in batches", (batch as string[][]).filter(([, key]) => key).length);
   });
-  const queryNow = local?.queryNow?.bind(local);
-  if (queryNow === undefined) return;
-  local!.queryNow = (query, token) => {
-    const answer = queryNow(query, token);
-    if (answer !== false) count(token === null ? "direct reads at the master" : "direct reads", 1);
-    return answer;
-  };
+  observeDirectReads(router, ({ read }) => count(read === "local" ? "direct token reads" : "direct reads", 1));
 }
 
 /** Returns the caller of a node's process. It prints each report as a line. */

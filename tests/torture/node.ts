@@ -57,9 +57,7 @@ if (import.meta.main) {
     for await (const line of linesOf(Deno.stdin.readable)) {
       const { burst, ...changes } = JSON.parse(line);
       if (burst !== undefined) {
-        // Only B keeps the time limit for its own client, so the others answer directly while they are the master.
-        const open = (node: [Server, ClusterConfiguration]) => openLocalClient(...node, Deno.args[1] === "B");
-        caller ??= started.promise.then(open).then(embeddedCaller);
+        caller ??= started.promise.then((node) => openLocalClient(...node)).then(embeddedCaller);
         caller.then((call) => call(burst));
       }
       Object.assign(controls, changes);

@@ -1,6 +1,7 @@
 import type { Router } from "../../src/client/routing/router.ts";
 import type { Question } from "../../src/client/transport/exchange.ts";
 import type { ClientResponse } from "../../src/protocol/requests.ts";
+import type { ValueResult } from "../../src/protocol/responses.ts";
 
 /** Reports each later response that a call of the client gets from any node. */
 export function observeResponses(
@@ -19,5 +20,14 @@ export function observeResponses(
     }
     observed.add(caller);
     start(node, question, caller);
+  };
+}
+
+/** Reports each later answer that the client's own node gives to a batch of queries without a request. */
+export function observeDirectReads({ exchange, tracker }: Router, report: (response: ValueResult) => void): void {
+  const accepts = tracker.accepts.bind(tracker);
+  tracker.accepts = (response) => {
+    if (response.result === "value" && !exchange.pending.has(response.requestId)) report(response);
+    return accepts(response);
   };
 }

@@ -1,5 +1,4 @@
 // Sends the encoded calls of a state machine: alone, in batches once calls overlap, or as direct reads.
-import type { ReadToken } from "../../protocol/requests.ts";
 import { queryTooLong } from "../../store/limits.ts";
 import { AT_LEAST, type CallOptions, type WatchOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
@@ -18,7 +17,7 @@ const INVALID_TOKEN = "the option atLeast is invalid: pass a connection's token 
 const FOREIGN_TOKEN =
   "the token in atLeast is not from this cluster, is ahead of it, or predates its recovery: ask without it";
 
-type Token = ReadToken & { readonly text: unknown };
+type Token = Readonly<{ text: unknown; clusterId: string; instance: number }>;
 
 /** Built-in calls have no versions, and go alone. */
 export function isBuiltIn(name: string): boolean {
@@ -31,13 +30,14 @@ export class CallSender {
   openCalls = 0;
   readonly #commands: CommandBatches;
   readonly #queries: QueryBatches;
-  readonly #direct: DirectReads;
+  readonly #direct: DirectReads | undefined;
   #lastToken: Token | undefined;
 
   constructor(private readonly router: Router, private readonly outages: OutageMonitor) {
     this.#commands = new CommandBatches(router);
     this.#queries = new QueryBatches(router);
-    this.#direct = new DirectReads(router);
+    const node = router.exchange.local?.direct;
+    this.#direct = node && new DirectReads(router, node, this.#queries);
   }
 
   get clusterId(): string | undefined {
@@ -57,23 +57,17 @@ export class CallSender {
   }
 
   /** Returns a text if the query is too long, or its token is refused. */
-  query(
-    name: string,
-    text: string,
-    options: CallOptions,
-    atLeast: unknown,
-    isOnlyCall: boolean = this.openCalls === 1,
-  ): Found | string | Promise<Found | string> {
+  query(name: string, text: string, options: CallOptions, atLeast: unknown): string | Promise<Found | string> {
     const tooLong = queryTooLong(text);
     if (tooLong !== null) return tooLong;
     const token = atLeast === undefined || atLeast === null ? null : this.#parse(atLeast);
     if (token === undefined) return INVALID_TOKEN;
-    if (token === null && isBuiltIn(name)) return readValue(this.router, text, options);
-    const found = this.#direct.query(text, token, options, isOnlyCall);
-    if (found instanceof Promise) return found.then(() => this.query(name, text, options, atLeast, isOnlyCall));
-    if (found !== null) return found;
-    if (token === null) return this.#queries.add({ name, text, options }, isOnlyCall);
-    return this.#queryWithToken(name, text, options, token, isOnlyCall);
+    if (token !== null) return this.#queryWithToken(name, text, options, token);
+    return isBuiltIn(name) ? readValue(this.router, text, options) : this.#send(name, text, options);
+  }
+
+  #send(name: string, text: string, options: CallOptions): Promise<Found> {
+    return this.#direct?.add(name, text, options) ?? this.#queries.add({ name, text, options }, this.openCalls === 1);
   }
 
   /** Yields the text of a query's answer, and of each changed one. */
@@ -98,12 +92,11 @@ export class CallSender {
     text: string,
     options: CallOptions,
     { clusterId, instance }: Token,
-    isOnlyCall: boolean,
   ): Promise<Found | string> {
     const isForeign = (): boolean => (this.clusterId ?? clusterId) !== clusterId;
     // Without `AT_LEAST`, the read is linearizable. That also lets the client find a cluster that has replaced its own.
     const all = isForeign() ? options : { ...options, [AT_LEAST]: instance };
-    const found = await this.#queries.add({ name, text, options: all }, isOnlyCall);
+    const found = await this.#send(name, text, all);
     if (found.outcome !== "value") return found.outcome === "refused" && isForeign() ? FOREIGN_TOKEN : found;
     return (this.clusterId ?? "") === clusterId && found.nodeInstanceNumber > instance ? found : FOREIGN_TOKEN;
   }

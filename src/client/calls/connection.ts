@@ -22,8 +22,8 @@ export interface ConnectionOptions extends MachineOptions {
 export interface QueryOptions extends MachineOptions {
   /**
    * The `token` of a connection. The query then sees its commands and all before them, but may miss later ones. In
-   * return, any node that has applied those commands answers without asking its peers. An embedded node runs such a
-   * query at once, without a time limit. Another cluster's token is refused as a wrong `argument`.
+   * return, any node that has applied those commands answers without asking its peers. Another
+   * cluster's token is refused as a wrong `argument`.
    */
   readonly atLeast?: string | null | undefined;
 }

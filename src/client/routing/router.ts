@@ -40,7 +40,7 @@ const DISCOVERY_MS = 1000;
 /**
  * How long another node that has answered is preferred to the local one. Each return to a slow node delays some calls.
  */
-const AWAY_MS = 2000;
+export const AWAY_MS = 2000;
 /** The backoff of a call that is `unavailable`. */
 const FIRST_PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1000;
@@ -71,6 +71,8 @@ export class Router implements FailoverListener {
   lastWriter: string | null = null;
   /** Set once the node that owns this client stops. New calls are then refused. */
   isStopping = false;
+  /** The number of batches of queries that wait for the local node without a request. */
+  directReads = 0;
   /** The number of calls that wait to be repeated, because the state machine is unavailable. */
   #pausedCalls = 0;
   #compoundWrites = 0;
@@ -149,7 +151,7 @@ export class Router implements FailoverListener {
       !isLongPoll && !(request.operation === "status" && request.reach);
     const limitMs = (): number => {
       if (this.sessions.hasOutstanding || this.#compoundWrites > 0 || this.#pausedCalls > 0) return DEFAULT_TIMEOUT_MS;
-      return [...this.exchange.pending.values()].some(isRead) ? DRAIN_READS_MS : 0;
+      return this.directReads > 0 || [...this.exchange.pending.values()].some(isRead) ? DRAIN_READS_MS : 0;
     };
     // A call that has just begun shows only after some microtasks. The polls count too, as a test may stop the clock.
     let polls = 0;

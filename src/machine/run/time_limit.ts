@@ -77,15 +77,14 @@ export class TimeLimit {
     queries: readonly Query[],
     answer: (query: Query) => string | null,
     sliceMs: number,
-    isGuarded: boolean,
   ): number {
-    const callGuard = isGuarded ? this.node.options.callGuard : undefined;
+    const { callGuard } = this.node.options;
     const known = this.knownRefusal(queries[0]!.call);
     if (known !== null) {
       queries[0]!.failure = { error: new RefusalError(known) };
       return 1;
     }
-    const limitMs = isGuarded ? this.#limitMs + (queries.length > 1 ? sliceMs : 0) : Infinity;
+    const limitMs = this.#limitMs + (queries.length > 1 ? sliceMs : 0);
     callGuard?.announce("query", queries.map(({ call }) => call.text), limitMs);
     const startsMs = [0];
     let finished = 0;

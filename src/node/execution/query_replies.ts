@@ -2,15 +2,16 @@
 import { withoutArgument } from "../../machine/run/call.ts";
 import { refusalOf, revealingText } from "../../machine/run/machine_errors.ts";
 import type { QueryRun } from "../../machine/run/queries/query_run.ts";
-import type { ReadToken } from "../../protocol/requests.ts";
 import type { BatchAnswer, RefusedResult, ValueResult } from "../../protocol/responses.ts";
-import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { markOf } from "../../store/refusals.ts";
 import { valueBytes } from "../../store/sizes.ts";
 import type { Requester } from "../replication/pending_updates.ts";
-import { whyUnavailable } from "./availability.ts";
 import type { ServingNode } from "./serving_node.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
+
+/** The most bytes that a character of JSON text takes, also as part of a string, because it needs no long escape. */
+const JSON_UNIT_BYTES = 3;
 
 /** `run` is `null` if the node has no time for the query. */
 export function respondToQuery(
@@ -37,30 +38,23 @@ export function respondToBatch(
   runs: readonly (QueryRun | null)[],
   nodeInstanceNumber: number,
 ): void {
-  let units = 0;
-  const all = runs.map((run) => {
-    const answer = batchAnswerOf(node, run);
-    units += typeof answer === "string" ? answer.length : Array.isArray(answer) ? run!.copy!.units : valueBytes(answer);
-    return answer;
-  });
-  // Within the process, only each single answer has a limit, which a copy is far below.
-  const fits = units <= MAX_UPDATE_BYTES / MAX_UNIT_BYTES || (requester.isInProcess && all.every(Array.isArray));
-  const answers = fits ? all : withinOneMessage(all);
+  const all = runs.map((run) => batchAnswerOf(node, run));
+  const units = requester.isInProcess ? 0 : all.reduce((sum, answer) => sum + unitsOf(answer), 0);
+  // Within the process there is no message, so only each single answer has a limit.
+  const fitting = requester.isInProcess ? all.map((answer) => !isTooLarge(answer) && answer) : all;
+  const answers = units <= MAX_UPDATE_BYTES / JSON_UNIT_BYTES ? fitting : withinOneMessage(all);
   const result = { result: "value", value: null, instanceNumber: null, nodeInstanceNumber, read, answers } as const;
-  respond(node, requester, result, requester.isInProcess ? 0 : units);
+  respond(node, requester, result, units);
 }
 
-/**
- * Runs a query for a client in the node's process, if it needs no poll: the node has applied the instance of `token`,
- * or is the master if there is none. Returns `false` if the client must send a request instead. Call this only between
- * steps, and not during a save.
- */
-export function queryNow(node: ServingNode, query: string, token: ReadToken | null): BatchAnswer {
-  const isCurrent = token === null
-    ? node.isMaster
-    : node.state.clusterId === token.clusterId && node.instanceNumber > token.instance;
-  if (!isCurrent || whyUnavailable(node) !== null) return false;
-  return batchAnswerOf(node, node.execution.runtime?.queries.runNow(query) ?? null);
+function unitsOf(answer: BatchAnswer): number {
+  return typeof answer === "string" ? answer.length : valueBytes(answer);
+}
+
+/** A copy is far below the limit. */
+function isTooLarge(answer: BatchAnswer): boolean {
+  return typeof answer === "string" && answer.length > MAX_UPDATE_BYTES / JSON_UNIT_BYTES - 1 &&
+    valueBytes(answer) > MAX_UPDATE_BYTES;
 }
 
 function batchAnswerOf(node: ServingNode, run: QueryRun | null): BatchAnswer {

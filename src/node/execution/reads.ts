@@ -8,7 +8,6 @@ import {
   type LeasesRequest,
   type ListRequest,
   type SeenAnswer,
-  UNGUARDED,
 } from "../../protocol/requests.ts";
 import type { ClientResult, RefusedResult, ValueResult } from "../../protocol/responses.ts";
 import { ALL_VALUES, MAX_UPDATE_BYTES } from "../../store/limits.ts";
@@ -46,7 +45,7 @@ interface Parts {
 /** Answers a request once this node's state is as recent as the request demands. */
 export function serveRead(parts: Parts, { address, requestId }: Requester, request: ReadRequest): void {
   const { node } = parts;
-  const requester = { address, requestId, isInProcess: IN_PROCESS in request, isUnguarded: UNGUARDED in request };
+  const requester = { address, requestId, isInProcess: IN_PROCESS in request };
   const { local = false, atLeast = Infinity }: Partial<Pick<GetRequest, "local" | "atLeast" | "timeoutMs">> = request;
   if (local && refuseUntilReceived(node, requester)) return;
   const read = parseRead(node, request);

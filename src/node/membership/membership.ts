@@ -167,6 +167,7 @@ export class Membership {
 
   /** Call this after the chain was restored, because the rollback check starts from the acceptor's state. */
   restore(saved: NodeState): void {
+    if (this.node.paxos.acceptor.acceptedId !== null) this.node.out.votes.restored(this.node.instanceNumber);
     this.#own.storageId = saved.memory;
     this.#own.wasMember = saved.wasMember;
     this.node.leaseGuard.savedWindowMs = saved.leaseWindowMs;

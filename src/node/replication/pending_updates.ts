@@ -43,12 +43,6 @@ export interface Requester {
    * @internal
    */
   readonly isInProcess?: boolean;
-  /**
-   * Set if its queries need no time limit and no crash marker.
-   *
-   * @internal
-   */
-  readonly isUnguarded?: boolean;
 }
 
 /** An update that waits to be chosen. */

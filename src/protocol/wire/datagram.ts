@@ -56,7 +56,7 @@ export function encodeRequests(
   cluster: string,
   maxUnits = MAX_PACKED_UNITS,
 ): string[] {
-  return pack("requests", requests, cluster, maxUnits);
+  return pack("requests", requests.map((request) => JSON.stringify(request)), cluster, maxUnits);
 }
 
 /** Packs responses to one client into as few datagrams as possible, in their order. */
@@ -65,7 +65,20 @@ export function encodeResponses(
   cluster: string,
   maxUnits = MAX_PACKED_UNITS,
 ): string[] {
-  return pack("responses", responses, cluster, maxUnits);
+  return pack("responses", responses.map(responseJson), cluster, maxUnits);
+}
+
+/** A shorter answer of a query gains nothing from being sent parsed. */
+const MIN_PARSED_UNITS = 300;
+
+/** Returns a response as JSON. A batch's long answers are JSON already, and are inserted without being escaped. */
+function responseJson(response: ClientResponse): string {
+  if (response.result !== "value" || response.answers === undefined) return JSON.stringify(response);
+  const { answers, ...rest } = response;
+  const texts = answers.map((answer) =>
+    typeof answer === "string" && answer.length >= MIN_PARSED_UNITS ? `[${answer}]` : JSON.stringify(answer)
+  );
+  return `${JSON.stringify(rest).slice(0, -1)},"answers":[${texts.join(",")}]}`;
 }
 
 const clusterName = text(100);
@@ -115,15 +128,14 @@ export function decodeDatagram(text: string): Decoded {
 
 function pack(
   name: "requests" | "responses",
-  contents: readonly unknown[],
+  contents: readonly string[],
   cluster: string,
   maxUnits: number,
 ): string[] {
   const start = `{"cluster":${JSON.stringify(cluster)},"${name}":[`;
   const datagrams: string[] = [];
   let items = "";
-  for (const content of contents) {
-    const item = JSON.stringify(content);
+  for (const item of contents) {
     // A unit takes at most three bytes, so this is far below the limit of a datagram.
     if (items !== "" && items.length + item.length > maxUnits) {
       datagrams.push(`${start}${items}]}`);

@@ -169,8 +169,8 @@ export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], 
     ...withChange({ nodeClass: MasterWithLearners }, WITH_MASTER),
   },
   {
-    // B forwards x to leader A, counts A's vote and its own, and answers its client. A still waits for a vote, and reads
-    // beside its proposal.
+    // B forwards x to leader A, counts A's vote and its own, and answers its client. A still waits for a vote, and
+    // reads beside its proposal.
     name: "read-passes-shared-vote",
     rule: "a read waits for a proposal whose votes have gone to another node than its proposer",
     ruleRef: "M20",

@@ -2,22 +2,18 @@ import { Call, commandsOf } from "../../machine/run/call.ts";
 import type { MachineState } from "../../machine/run/machine_state.ts";
 import type { ClientRequest, ClientResponse, GetRequest } from "../../protocol/requests.ts";
 import type { BatchAnswer } from "../../protocol/responses.ts";
-import { queryNow } from "../../node/execution/query_replies.ts";
 import type { BatchResult, CommandCall, OperationResult } from "../../store/operations.ts";
 import { fromJson } from "../../common/json.ts";
 import { isOfBatchWorkload } from "../storms/batch_workload.ts";
 import type { Violation } from "../world/events.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
-import type { Checker, Running } from "./checker.ts";
+import type { Checker } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
 
 export const BATCHED_COMMANDS_RULE = "the commands of a batch run one by one, and one without a result has no effect";
 export const OWN_REVISION_RULE = "the history has the writes of each command under a revision of its own";
 export const BATCHED_QUERIES_RULE = "a batch of queries sees every update that was chosen before it arrived";
 export const TOKEN_RULE = "a query with a token sees the command of that token";
-
-/** Direct reads are tried after one event in this many, because judging them restores states. */
-const DIRECT_EVERY = 64;
 
 /** A client's command, and what has become of it. `result` is absent unless it has succeeded with one. */
 export interface CommandResult {
@@ -55,15 +51,12 @@ export class BatchedReadChecker implements Checker {
   readonly #sent = new Map<string, Readonly<{ request: GetRequest; from: number }>>();
   /** The instance after all those that a response has revealed. */
   #revealed = 0;
-  #moments = 0;
-  #latestQuery: string | undefined;
 
   /** `reference` is only for this checker, which restores the chain's states into it. */
   constructor(private readonly chain: TrueChain, private readonly reference: MachineState) {}
 
   requested(request: ClientRequest): void {
     if (request.operation !== "get" || !isOfBatchWorkload(request)) return;
-    this.#latestQuery = request.batch?.[0] ?? request.key;
     // A replay may lack the instance of a token.
     this.#sent.set(request.requestId, { request, from: Math.min(this.#revealed, (request.atLeast ?? Infinity) + 1) });
   }
@@ -86,27 +79,6 @@ export class BatchedReadChecker implements Checker {
       if (mistake !== null) return violation(mistake);
     }
     if (atLeast === undefined) this.#revealed = Math.max(this.#revealed, nodeInstanceNumber);
-    return null;
-  }
-
-  /** Reads as the client of an embedded node does: at the master, and with the latest token at any node. */
-  moment(hosts: Iterable<Running>): Violation | null {
-    const query = this.#latestQuery;
-    if (query === undefined || ++this.#moments % DIRECT_EVERY !== 0) return null;
-    for (const { name, node, isWriting } of hosts) {
-      const clusterId = node?.state.clusterId;
-      if (node === null || isWriting || clusterId === undefined || clusterId === EARLIER_CLUSTER) continue;
-      const answers = [
-        [BATCHED_QUERIES_RULE, queryNow(node, query, null)],
-        [TOKEN_RULE, queryNow(node, query, { clusterId, instance: this.#revealed - 1 })],
-      ] as const;
-      for (const [rule, answer] of answers) {
-        const mistake = answer !== false && node.instanceNumber < this.#revealed
-          ? `answers ${query} without instance ${this.#revealed - 1}`
-          : this.#mistakeIn(answer, query, this.#revealed);
-        if (mistake !== null) return { kind: "linearizability", rule, message: `node ${name} directly ${mistake}` };
-      }
-    }
     return null;
   }
 

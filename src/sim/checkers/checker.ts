@@ -22,12 +22,6 @@ export interface Running {
   readonly name: string;
   /** The node; `null` if the host is down. */
   readonly node: ReplicatedValue | null;
-  /**
-   * Whether a save is under way.
-   *
-   * @internal
-   */
-  readonly isWriting?: boolean;
 }
 
 /** Checks a run while it happens, without changing it. */

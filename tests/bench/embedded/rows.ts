@@ -12,8 +12,6 @@ export interface CallRow {
   readonly place: "embedded" | "remote" | "web";
   /** The callers' node is then the master. */
   readonly hasMaster?: boolean;
-  /** The nodes have `guardQueries: false`. */
-  readonly isUnguarded?: boolean;
   /** More callers in the same process, who change other data meanwhile. */
   readonly writers?: number;
   /** What each call passes. */
@@ -39,9 +37,6 @@ export const ROWS: readonly (CallRow | ActionRow)[] = [
   { title: "one item, one embedded caller with a token", ...ITEM, callers: 1, option: "token" },
   { title: `a page of ${PAGE_ITEMS}, embedded`, ...PAGE },
   { title: `a page of ${PAGE_ITEMS}, remote`, ...PAGE, place: "remote" },
-  { title: "unguarded: one item, embedded", ...ITEM, isUnguarded: true },
-  { title: "unguarded: one item, embedded, at a master", ...ITEM, hasMaster: true, isUnguarded: true },
-  { title: "unguarded: one item, as a web request", ...ITEM, place: "web", isUnguarded: true },
   { title: "transfers, embedded", ...TRANSFER },
   { title: "transfers, remote", ...TRANSFER, place: "remote" },
   { title: "transfers with an idempotency key, embedded", ...TRANSFER, option: "idempotencyKey" },

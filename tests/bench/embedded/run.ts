@@ -71,7 +71,7 @@ const headings = systems.map(({ heading }) => heading);
 const results = new Map<object, Round[][]>();
 
 const callRows = rows.filter((row) => "operation" in row);
-for (const group of Map.groupBy(callRows, (row) => `${row.hasMaster} ${row.isUnguarded}`).values()) {
+for (const group of Map.groupBy(callRows, (row) => row.hasMaster).values()) {
   for await (const [row, measured] of measureCalls({ ...plan, systems }, group)) {
     results.set(row, measured);
     console.error(row.title);

@@ -62,9 +62,8 @@ export function paxosSystem(project: Project, nodeJs: string): System {
   return {
     heading: project.heading,
     program,
-    async start({ hasMaster, isUnguarded }, stack) {
+    async start({ hasMaster }, stack) {
       const serveArgs = ["--node", resolve(project.directory, "shop.js"), ...hasMaster ? ["--master"] : []];
-      if (isUnguarded) serveArgs.push("--unguarded");
       const cluster = stack.use(await Cluster.create({ program, serveArgs }));
       await cluster.start();
       await awaitBootstrap(cluster);

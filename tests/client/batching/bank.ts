@@ -1,6 +1,6 @@
 // A machine whose calls have every kind of outcome, and a way to see the requests that a client sends.
 import type { PaxosClient } from "../../../src/client/client.ts";
-import { observeResponses } from "../../torture/responses.ts";
+import { observeDirectReads, observeResponses } from "../../torture/responses.ts";
 import { routerOf } from "../../../src/client/routing/router.ts";
 import { collection, machine, Refusal } from "../../../src/machine/machine.ts";
 
@@ -110,6 +110,13 @@ export function answerSources(client: PaxosClient): string[] {
     if (response.result === "value") sources.push(`${response.node} ${response.read}`);
   });
   return sources;
+}
+
+/** Returns a list that gets the kind of read and the number of queries of each later direct batch. */
+export function directBatches(client: PaxosClient): string[] {
+  const batches: string[] = [];
+  observeDirectReads(routerOf(client), ({ read, answers }) => batches.push(`${read} ${answers!.length}`));
+  return batches;
 }
 
 /** Runs a command, and returns a token that covers it. */

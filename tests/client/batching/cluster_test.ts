@@ -1,12 +1,14 @@
 // Batches and tokens with the real client and servers, in virtual time.
 import { assert, assertEquals } from "../../assert.ts";
-import { answerSources, Bank, requestSizes, tokenOf } from "./bank.ts";
+import { answerSources, Bank, directBatches, requestSizes, tokenOf } from "./bank.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { routerOf } from "../../../src/client/routing/router.ts";
+import { openLocalClient } from "../../../src/embed/own_node.ts";
+import { parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { settled } from "../outcomes.ts";
-import { Site } from "../../operator/site.ts";
+import { CLUSTER, Site } from "../../operator/site.ts";
 import { systemTest } from "../../permissions.ts";
 
 const times = <T>(length: number, call: (at: number) => Promise<T>) =>
@@ -24,6 +26,8 @@ function siteTest(name: string, scenario: (site: Site, client: PaxosClient, size
         using client = await site.client();
         for (let round = 0; round < 3; round++) await times(4, () => client.connect(Bank).do("add", ["warm", 1]));
         await scenario(site, client, requestSizes(client));
+        // A node disarms its watchdog, which counts real time, only in the turn after a call.
+        await site.sleep(10);
       });
     });
   }
@@ -58,6 +62,56 @@ siteTest("a watch gets every value that batched commands write to one item", asy
     if (seen.push(Number(written[0]!.text)) === 64 || seen.at(-1) === 64) break;
   }
   assertEquals(seen, balances.toSorted((a, b) => a - b));
+});
+
+function embeddedClient(site: Site, name: string): Promise<PaxosClient> {
+  const configuration = parseConfiguration(JSON.stringify({ ...site.config, cluster: CLUSTER }), "paxos.json");
+  return openLocalClient(site.node(name).server, { ...configuration, secretFile: site.secretFile! });
+}
+
+siteTest("each embedded node answers directly, and sees the latest command", async (site, remote) => {
+  for (const name of site.nodes.keys()) {
+    using client = await embeddedClient(site, name);
+    const sizes = requestSizes(client);
+    for (let round = 0; round < 5; round++) {
+      const balance = await remote.connect(Bank).do("add", ["a", 1]);
+      assertEquals(await client.connect(Bank).ask("balance", "a"), balance);
+    }
+    assertEquals(sizes, [], name);
+  }
+});
+
+siteTest("queries leave an embedded node that has no quorum, unless they have a token", async (site, remote) => {
+  const name = [...site.nodes.values()].find(({ server }) => !server.node.isMaster)!.server.node.name;
+  using client = await embeddedClient(site, name);
+  const bank = client.connect(Bank);
+  const atLeast = await tokenOf(remote);
+  assertEquals(await bank.ask("balance", "a"), 1);
+  const batches = directBatches(client);
+  site.partition([site.node(name)]);
+  await remote.connect(Bank).do("add", ["a", 1]);
+  const timed = async (): Promise<number> => {
+    const beganMs = performance.now();
+    assertEquals(await times(3, () => bank.ask("balance", "a")), [2, 2, 2]);
+    return performance.now() - beganMs;
+  };
+  assert(await timed() < 500);
+  assert(await timed() < 50, "later queries do not wait for the node again");
+  assertEquals([await bank.ask("balance", "a", { atLeast }), batches.splice(0)], [1, ["local 1"]]);
+  site.partition();
+  await site.sleep(10_000);
+  assertEquals([await bank.ask("balance", "a"), batches], [2, ["linearizable 1"]]);
+});
+
+siteTest("an embedded query without a quorum ends at its timeout, as a remote one does", async (site, remote) => {
+  using client = await embeddedClient(site, "A");
+  site.partition(...[...site.nodes.values()].map((node) => [node]));
+  await site.sleep(15_000);
+  const ask = (client: PaxosClient) => settled(client.connect(Bank).ask("all", undefined, { timeoutMs: 700 }));
+  const beganMs = performance.now();
+  const found = await ask(client);
+  assert(Math.abs(performance.now() - beganMs - 700) < 50);
+  assertEquals([found, found.outcome], [await ask(remote), "unknown"]);
 });
 
 siteTest("a partitioned node answers a query only if it has reached the atLeast token", async (site, client) => {

@@ -1,14 +1,13 @@
-// Batches and tokens at a real embedded node. A call that names a node always goes alone.
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
+// Batches and tokens at a real embedded node. A command or remote query that names a node always goes alone.
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { answerSources, Bank, ODD, requestSizes, slowAndLong, tokenOf } from "./bank.ts";
+import { Bank, directBatches, ODD, requestSizes, slowAndLong, tokenOf } from "./bank.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
 import { type EmbeddedNode, runNode } from "../../../src/embed/run_node.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
 import { Random } from "../../../src/machine/define/random.ts";
 import { type Settled, settled } from "../outcomes.ts";
 import { systemTest } from "../../permissions.ts";
-import { until } from "../../support/until.ts";
 
 const ALONE = { node: "A" };
 const times = <T>(length: number, call: (at: number) => Promise<T>) =>
@@ -65,33 +64,39 @@ systemTest("a query has the same outcome alone, in a batch and with atLeast, wha
     ...Object.keys(ODD).flatMap((name) => [["odd", [name, false]], ["odd", [name, true]]]),
     ...[["balance", "a"], ["balance", "secret"], ["mistake"], ["unknown"], ["balance", "x".repeat(5000)]],
   ];
+  const sizes = requestSizes(remote);
   for (const client of [node.client, remote]) {
     const bank = Object(client.connect(Bank));
-    const sizes = requestSizes(client);
-    await until(
-      "the client sends batches",
-      async () => (await times(3, (at) => bank.ask("rows", at)), sizes.at(-1)! > 1),
-    );
+    await times(3, (at) => bank.ask("rows", at));
     for (const [name, argument] of calls) {
-      const expected = await essenceOf(bank.ask(name, argument, ALONE));
+      const expected = await essenceOf(Object(remote.connect(Bank)).ask(name, argument, ALONE));
       const [, batched] = await Promise.all([
         bank.ask("balance", "b"),
         essenceOf(bank.ask(name, argument)),
         bank.ask("all"),
       ]);
       assertEquals(batched, expected, `${name} ${argument}`);
+      assertEquals(await essenceOf(bank.ask(name, argument)), expected, `${name} ${argument}`);
       assertEquals(await essenceOf(bank.ask(name, argument, { atLeast: token })), expected, `${name} ${argument}`);
     }
   }
+  assert(sizes.some((size) => size > 1), `${sizes}`);
 });
 
 systemTest("mutating the answer of a batched query does not affect another caller's answer", async () => {
   await using node = await runNode({ machine: Bank, temporary: true });
-  const bank = node.client.connect(Bank);
-  const expected = await bank.ask("rows", 0);
-  const [, first, second] = await times(3, () => bank.ask("rows", 0));
-  Object(first)[0].tags.push("changed");
-  assertEquals([second, await bank.ask("rows", 0)], [expected, expected]);
+  using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
+  for (const client of [node.client, remote]) {
+    const bank = client.connect(Bank);
+    const expected = structuredClone(await bank.ask("rows", 0));
+    // These are more than one batch holds, and batches that wait together share their runs.
+    await times(150, async () => {
+      const rows = await bank.ask("rows", 0);
+      assertEquals(rows, expected);
+      Object(rows)[0].tags.push("changed");
+    });
+    assertEquals(await bank.ask("rows", 0), expected);
+  }
 });
 
 const UNUSUAL_COMMANDS: Record<string, (at: number) => object> = {
@@ -117,42 +122,29 @@ for (const [condition, argumentOf] of Object.entries(UNUSUAL_COMMANDS)) {
 }
 
 for (const master of [false, true]) {
-  systemTest(`an unguarded query has the same outcome and count as a guarded one (master: ${master})`, async () => {
-    await using guarded = await runNode({ temporary: true, machine: Bank, master });
-    await using node = await runNode({ temporary: true, machine: Bank, master, guardQueries: false });
+  systemTest(`an embedded node answers its own client's queries without a request (master: ${master})`, async () => {
+    await using node = await runNode({ temporary: true, machine: Bank, master });
+    const bank = node.client.connect(Bank);
+    const atLeast = await tokenOf(node.client);
     const sizes = requestSizes(node.client);
-    const calls = [
-      ...Object.keys(ODD).flatMap((name) => [["odd", [name, false]], ["odd", [name, true]]]),
-      ...[["balance", "a"], ["balance", "secret"], ["mistake"], ["unknown"]],
-    ];
-    const run = async ({ client }: EmbeddedNode) => {
-      await client.connect(Bank).do("add", ["a", 1]);
-      return await times(calls.length, (at) => essenceOf(Object(client.connect(Bank)).ask(...calls[at]!)));
-    };
-    assertEquals(await run(node), await run(guarded));
-    const failuresOf = async (one: EmbeddedNode) => (await countsOf(one)).filter((line) => !line.includes('"odd"'));
-    assertEquals(await failuresOf(node), await failuresOf(guarded));
-    sizes.length = 0;
-    const sources = answerSources(node.client);
-    assertEquals(await node.client.connect(Bank).ask("balance", "a"), 1);
-    assertEquals([sources, sizes], master ? [[], []] : [["A linearizable"], [1]]);
+    const batches = directBatches(node.client);
+    assertEquals(await bank.ask("balance", "a"), 1);
+    assertEquals(await times(3, () => bank.ask("balance", "a")), [1, 1, 1]);
+    assertEquals(await bank.ask("balance", "a", { atLeast }), 1);
+    assertEquals([batches, sizes], [["linearizable 1", "linearizable 3", "local 1"], []]);
   });
 }
 
-systemTest("guardQueries: false lifts the time limit only for the node's own client", async () => {
+systemTest("an embedded query has the time limit, also with a token or with guardQueries: false", async () => {
   await using node = await runNode({ temporary: true, machine: Bank, guardQueries: false, log() {} });
-  using remote = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
-  const own = node.client.connect(Bank);
-  assertEquals([await own.ask("wait", 300), await times(3, (at) => own.ask("wait", 300 * (at % 2)))], [300, [
-    0,
-    300,
-    0,
-  ]]);
-  assertEquals((await settled(remote.connect(Bank).ask("wait", 300))).code, "overlong");
+  const bank = node.client.connect(Bank);
+  const atLeast = await tokenOf(node.client);
+  assertEquals((await settled(bank.ask("balance", "endless"))).code, "overlong");
+  assertEquals((await settled(bank.ask("wait", 1e9, { atLeast }))).code, "overlong");
 });
 
-systemTest("with guardQueries: false, a loop of queries does not block the master", async () => {
-  await using node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
+systemTest("a loop of queries does not block an embedded master", async () => {
+  await using node = await runNode({ temporary: true, machine: Bank, master: true });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
   const writing = bank.do("add", ["a", 1]);
@@ -174,12 +166,13 @@ systemTest("an endless query among 63 good ones fails alone, and so does an endl
   await using node = await runNode({ temporary: true, machine: Bank, log() {} });
   const bank = node.client.connect(Bank);
   const sizes = requestSizes(node.client);
+  const batches = directBatches(node.client);
   const failedOf = (outcomes: Settled[]) => outcomes.flatMap((one, at) => "reason" in one ? [[at, one.code]] : []);
   assertEquals(failedOf(await times(64, (at) => settled(bank.ask("balance", at === 20 ? "endless" : `${at}`)))), [[
     20,
     "overlong",
   ]]);
-  assert(sizes.splice(0).includes(63));
+  assertEquals(batches, ["linearizable 64"]);
   await times(4, () => bank.do("loop", false));
   assertEquals(failedOf(await times(64, (at) => settled(bank.do("loop", at === 20)))), [[20, "overlong"]]);
   assert(sizes.some((size) => size > 20));
@@ -208,7 +201,7 @@ systemTest(
     assertEquals(bank.token, undefined);
     await times(10, () => bank.do("add", ["a", 1]));
     const sizes = requestSizes(node.client);
-    assertEquals(await times(5, () => bank.ask("balance", "a", { atLeast: bank.token })), [10, 10, 10, 10, 10]);
+    for (let at = 0; at < 5; at++) assertEquals(await bank.ask("balance", "a", { atLeast: bank.token }), 10);
     assertEquals(sizes, []);
     assert((await countsOf(node)).some((line) => line.includes("balance") && line.endsWith(" 5")));
   },
@@ -224,29 +217,20 @@ systemTest("a query with atLeast that throws a Refusal runs once, without a requ
   assert((await countsOf(node)).some((line) => line.includes('"refusal"') && line.endsWith(" 1")));
 });
 
-systemTest("with guardQueries: false, queued queries share runs, time out, and finish after a stop", async () => {
-  const node = await runNode({ temporary: true, machine: Bank, master: true, guardQueries: false });
+systemTest("queued queries share runs, time out, and finish after a stop", async () => {
+  const node = await runNode({ temporary: true, machine: Bank, master: true });
   const bank = node.client.connect(Bank);
   await bank.do("add", ["a", 1]);
   await times(64, () => bank.ask("wait", 5));
   const runs = (await countsOf(node)).find((line) => line.includes('"wait"'))!.split(" ").at(-1);
   assert(Number(runs) < 5, runs);
-  // A direct run is discarded if its answer is very long.
   slowAndLong.runs = 0;
   await times(20, () => bank.ask("odd", ["slowAndLong", false]));
-  assert(slowAndLong.runs < 10, `${slowAndLong.runs}`);
+  assertEquals(slowAndLong.runs, 1);
   const late = await times(30, (at) => settled(bank.ask("wait", 20 + at / 100, { timeoutMs: 100 })));
   assert(late.some(({ outcome }) => outcome === "unknown"));
   const [early] = await Promise.all([times(600, () => bank.ask("all")), node.stop()]);
   assertEquals(early, Array(600).fill([["a", 1]]));
-});
-
-systemTest("runNode refuses a guardQueries that is no boolean", async () => {
-  await assertRejects(
-    () => runNode({ temporary: true, machine: Bank, guardQueries: "false" as never }),
-    Error,
-    "pass a boolean",
-  );
 });
 
 systemTest("a loop of queries with an atLeast token does not block the node", async () => {
@@ -292,7 +276,7 @@ systemTest("an atLeast token is refused if it is malformed, from another cluster
       assertStringIncludes(reason!, text as string);
     }
   }
-  const sources = answerSources(node.client);
+  const batches = directBatches(node.client);
   await node.client.connect(Bank).ask("all", undefined, { atLeast: null });
-  assertEquals(sources, ["A linearizable"]);
+  assertEquals(batches, ["linearizable 1"]);
 });

@@ -1,9 +1,9 @@
 import { setBounded } from "../../../common/bounded_map.ts";
 import { InFlightMap } from "../../../common/in_flight_map.ts";
+import { copyJson } from "../../../common/json_copy.ts";
 import { OPEN_ID, TCP_ID_SUFFIX } from "../../../protocol/requests.ts";
-import { MAX_UNIT_BYTES, MAX_UPDATE_BYTES } from "../../../store/limits.ts";
 import { type Refusal, RefusalError } from "../../../store/refusals.ts";
-import { Call } from "../call.ts";
+import type { Call } from "../call.ts";
 import { nameOf } from "../call_names.ts";
 import { describeThrown, describeWithoutValues, refusalOf } from "../machine_errors.ts";
 import type { RuntimeNode } from "../runtime_node.ts";
@@ -68,7 +68,6 @@ export class Queries {
    * block the node as long. So a copy gets the same answer, which was current after the request began.
    */
   readonly #slowRuns = new Map<ReadonlySet<string>, Readonly<{ run: QueryRun; untilMs: number }>>();
-  #time = { now: 0, instanceNumber: 0, untilMs: -Infinity };
   readonly #quietUntilMs = new Map<string, number>();
 
   constructor(
@@ -98,7 +97,9 @@ export class Queries {
     const untilMs = Math.max(deadlineMs, env.now() + MIN_WAIT_MS);
     let open = calls.length;
     const waiter: QueryWaiter = {
-      kind: isBatch ? "batch" : "single",
+      // The node's own client sends a lone query as a batch too. It delays no other, so it waits for its turn.
+      kind: isBatch && !(requester.isInProcess && calls.length === 1) ? "batch" : "single",
+      takesCopy: isBatch && requester.isInProcess === true,
       requester,
       isWaiting: () => node.state.clusterId === clusterId && !node.isOutvoted && env.now() < untilMs,
       done: (run, position) => {
@@ -148,15 +149,13 @@ export class Queries {
     const now = time.forQuery;
     const ranAt = [instanceNumber, Math.floor(now)] as const;
     const runs: QueryRun[] = [];
-    let isGuarded = false;
     for (const { call, waiters } of jobs.values()) {
       let isWanted = false;
       let takesCopy = true;
       let reads: ReadSet | undefined;
       for (const { waiter } of waiters) {
         isWanted ||= waiter.isWaiting();
-        isGuarded ||= !waiter.requester?.isUnguarded;
-        takesCopy &&= waiter.kind === "batch";
+        takesCopy &&= waiter.takesCopy === true;
         if (waiter.kind === "live") reads = new ReadSet();
       }
       if (!isWanted) {
@@ -171,7 +170,7 @@ export class Queries {
       if (refusal) throw new RefusalError(refusal);
       return state.query(call, instanceNumber, now, reads);
     };
-    const count = runs.length === 0 ? 0 : this.timeLimit.queries(runs, answer, scheduler.leftMs, isGuarded);
+    const count = runs.length === 0 ? 0 : this.timeLimit.queries(runs, answer, scheduler.leftMs);
     let totalMs = 0;
     for (let at = 0; at < count; at++) {
       const run = runs[at]!;
@@ -185,35 +184,6 @@ export class Queries {
     else this.#slowAccounts.delete(account);
     if (jobs.size === 0) this.#jobs.delete(account);
     return jobs.size > 0;
-  }
-
-  /**
-   * Runs a query at once, outside a step and without a time limit. Returns `null` if it has a bug, or is unusual. The
-   * client then sends a request for it, which counts and logs it.
-   */
-  runNow(query: string): QueryRun | null {
-    const { env, instanceNumber, state, replication: { time } } = this.node;
-    const call = new Call("query", query);
-    if (this.screen?.(call) || this.timeLimit.knownRefusal(call)) return null;
-    const startMs = env.now();
-    // Estimating the cluster's time takes as long as a small query.
-    if (startMs >= this.#time.untilMs || instanceNumber !== this.#time.instanceNumber) {
-      this.#time = { now: time.forQuery, instanceNumber, untilMs: startMs + 1 };
-    }
-    const { now } = this.#time;
-    const copy = call.taker = new AnswerCopy();
-    const ranAt = [instanceNumber, now] as const;
-    const run: QueryRun = { call, text: null, failure: null, tookMs: 0, copy, reads: undefined, ranAt };
-    try {
-      run.text = state.query(call, instanceNumber, now);
-    } catch (error) {
-      if (refusalOf(error).code !== "machine") return null;
-      run.failure = { error };
-    }
-    if (run.text !== null && run.text.length > MAX_UPDATE_BYTES / MAX_UNIT_BYTES) return null;
-    this.scheduler.counts.ran(call, env.now() - startMs);
-    this.#report(run);
-    return run;
   }
 
   /** Sends the account's batches away without their remaining runs. */
@@ -253,7 +223,10 @@ export class Queries {
 function finish(jobs: Map<string, Job>, { text }: Call, run: QueryRun | null): void {
   const { waiters } = jobs.get(text)!;
   jobs.delete(text);
-  for (const { waiter, position } of waiters) waiter.done(run, position);
+  waiters.forEach(({ waiter, position }, at) => {
+    const isTaken = at > 0 && run?.copy?.json;
+    waiter.done(isTaken ? { ...run, copy: { json: copyJson(run.copy!.json) } } : run, position);
+  });
 }
 
 /** Returns the ID that all copies of a single query's request share; empty for any other waiter. */

@@ -14,8 +14,8 @@ export interface Requester {
   readonly address: string;
   readonly requestId: string;
   readonly token?: string | undefined;
-  /** Set if its queries need no time limit and no crash marker. */
-  readonly isUnguarded?: boolean;
+  /** Set if the response is not encoded. */
+  readonly isInProcess?: boolean;
 }
 
 /** @internal */
@@ -23,7 +23,7 @@ export interface QueryRun extends TimedQuery {
   /** Set if `screen` has refused the query. */
   readonly refusal?: Refusal | null | undefined;
   /** If the query has not failed, and this has `json`, that is the answer instead of `text`. */
-  readonly copy: AnswerCopy | undefined;
+  readonly copy: Pick<AnswerCopy, "json"> | undefined;
   /** What it has read, if a live query needs to know. */
   readonly reads: ReadSet | undefined;
   readonly ranAt: QueryPosition;
@@ -35,8 +35,10 @@ export interface QueryRun extends TimedQuery {
  * @internal
  */
 export interface QueryWaiter {
-  /** A `batch` takes long answers as copies, and does not wait for an account that is slow. */
+  /** A `batch` does not wait for an account that is slow. */
   readonly kind: "single" | "batch" | "live";
+  /** Whether it can take a long answer as a copy, which it then owns. */
+  readonly takesCopy?: boolean;
   readonly requester?: Requester;
   /** Called when a query's turn has come. The query runs only if this returns `true` for one of its waiters. */
   isWaiting(): boolean;
