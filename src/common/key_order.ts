@@ -8,9 +8,15 @@ function rank(unit: number): number {
   return unit < 0xd800 ? unit : unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }
 
-export function compareKeys(a: string, b: string): number {
+/** Returns the length of the longest common prefix. */
+export function sharedLength(a: string, b: string): number {
   let at = 0;
   while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;
+  return at;
+}
+
+export function compareKeys(a: string, b: string): number {
+  const at = sharedLength(a, b);
   return at === a.length || at === b.length ? a.length - b.length : rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
 }
 

@@ -1,4 +1,4 @@
-import { countUpTo, isPlainKey } from "./key_order.ts";
+import { compareKeys, countUpTo, isPlainKey, sharedLength } from "./key_order.ts";
 
 /** The size at which a leaf is split. */
 const LEAF_SIZE = 256;
@@ -6,7 +6,30 @@ const LEAF_SIZE = 256;
 interface Leaf<Item> {
   keys: string[];
   items: Item[];
-  hashes: number[];
+  /**
+   * For each key, its `headOf` plus the unsigned hash of its item. A search compares these numbers, because reading a
+   * key is usually a cache miss. Sharing a number with the hash costs no memory.
+   */
+  marks: number[];
+  /** The length of the prefix that all keys between the leaf's bounds have. */
+  shared: number;
+}
+
+const HASH_RANGE = 2 ** 32;
+/** A head has three characters of seven bits, which is what a number holds besides the hash. */
+const HEAD = { length: 3, maxUnit: 127 };
+
+/** Returns a multiple of `HASH_RANGE` for the characters from `start` on. A later key never has a lower one. */
+function headOf(key: string, start: number): number {
+  let head = 0;
+  let end = key.length;
+  for (let at = start; at < start + HEAD.length; at++) {
+    const unit = at < end ? Math.min(key.charCodeAt(at), HEAD.maxUnit) : 0;
+    // The order of two higher units is lost, so the units after them must not count.
+    if (unit === HEAD.maxUnit) end = 0;
+    head = head * (HEAD.maxUnit + 1) + unit;
+  }
+  return head * HASH_RANGE;
 }
 
 /**
@@ -25,7 +48,7 @@ export interface Place<Item> {
  * With `hashOf`, it adds up a hash of each item. It keeps the hashes, so that it need not read a replaced item again.
  */
 export class SortedMap<Item> {
-  readonly #leaves: Leaf<Item>[] = [{ keys: [], items: [], hashes: [] }];
+  readonly #leaves: Leaf<Item>[] = [{ keys: [], items: [], marks: [], shared: 0 }];
   /** A lower bound on the keys of each leaf. */
   readonly #bounds: string[] = [""];
   #size = 0;
@@ -64,26 +87,27 @@ export class SortedMap<Item> {
 
   set(key: string, item: Item): void {
     const leaf = this.#find(key);
-    const { keys, items, hashes } = leaf;
-    const hash = this.hashOf?.(item) ?? 0;
+    const { keys, items, marks } = leaf;
+    const hash = (this.hashOf?.(item) ?? 0) >>> 0;
     this.#sum = this.#sum + hash | 0;
     if (this.#isPresent) {
       // The old item's copy of the key would otherwise stay in memory.
       keys[this.#count - 1] = key;
       items[this.#count - 1] = item;
-      if (this.hashOf === undefined) return;
-      this.#sum = this.#sum - hashes[this.#count - 1]! | 0;
-      hashes[this.#count - 1] = hash;
+      const oldHash = marks[this.#count - 1]! >>> 0;
+      this.#sum = this.#sum - oldHash | 0;
+      marks[this.#count - 1]! += hash - oldHash;
       return;
     }
+    const mark = headOf(key, leaf.shared) + hash;
     if (this.#count === keys.length) {
       keys.push(key);
       items.push(item);
-      if (this.hashOf) hashes.push(hash);
+      marks.push(mark);
     } else {
       keys.splice(this.#count, 0, key);
       items.splice(this.#count, 0, item);
-      if (this.hashOf) hashes.splice(this.#count, 0, hash);
+      marks.splice(this.#count, 0, mark);
     }
     this.#count++;
     this.#isPresent = true;
@@ -92,16 +116,17 @@ export class SortedMap<Item> {
   }
 
   delete(key: string): void {
-    const { keys, items, hashes } = this.#find(key);
+    const { keys, items, marks } = this.#find(key);
     if (!this.#isPresent) return;
     this.#isPresent = false;
     keys.splice(--this.#count, 1);
     items.splice(this.#count, 1);
-    if (this.hashOf) this.#sum = this.#sum - hashes.splice(this.#count, 1)[0]! | 0;
+    this.#sum = this.#sum - (marks.splice(this.#count, 1)[0]! >>> 0) | 0;
     this.#resize(-1);
     if (keys.length > 0 || this.#leaf === 0) return;
     this.#leaves.splice(this.#leaf, 1);
     this.#bounds.splice(this.#leaf, 1);
+    this.#renewHeads(this.#leaf - 1);
     this.#found = this.#leafSizes = null;
   }
 
@@ -156,18 +181,32 @@ export class SortedMap<Item> {
     const isPlain = isPlainKey(key);
     if (last === null || !isPlain || key < last || !this.#stepTo(key)) {
       this.#leaf = countUpTo(this.#bounds, key, isPlain) - 1;
-      this.#count = countUpTo(this.#leaves[this.#leaf]!.keys, key, isPlain);
+      this.#searchLeaf(key, isPlain);
     }
-    const leaf = this.#leaves[this.#leaf]!;
-    this.#isPresent = this.#count > 0 && leaf.keys[this.#count - 1] === key;
     this.#found = key;
-    return leaf;
+    return this.#leaves[this.#leaf]!;
+  }
+
+  #searchLeaf(key: string, isPlain: boolean): void {
+    const { keys, marks, shared } = this.#leaves[this.#leaf]!;
+    const head = headOf(key, shared);
+    let low = 0;
+    for (let high = marks.length; low < high;) {
+      const middle = (low + high) >> 1;
+      const offset = marks[middle]! - head;
+      const isTie = offset >= 0 && offset < HASH_RANGE;
+      if (!isTie ? offset < 0 : isPlain ? keys[middle]! <= key : compareKeys(keys[middle]!, key) <= 0) low = middle + 1;
+      else high = middle;
+    }
+    this.#count = low;
+    this.#isPresent = low > 0 && marks[low - 1]! >= head && keys[low - 1] === key;
   }
 
   /** Bulk work adds or replaces keys in order. Returns whether this one comes right after that of the last search. */
   #stepTo(key: string): boolean {
     const next = this.#leaves[this.#leaf]!.keys[this.#count];
-    if (key === next) {
+    this.#isPresent = key === next;
+    if (this.#isPresent) {
       this.#count++;
       return true;
     }
@@ -177,15 +216,26 @@ export class SortedMap<Item> {
 
   /** Both halves are copies, which have no spare capacity. */
   #split(leaf: Leaf<Item>): void {
-    const { keys, items, hashes } = leaf;
+    const { keys, items, marks, shared } = leaf;
     const half = keys.length >> 1;
-    const upper = { keys: keys.slice(half), items: items.slice(half), hashes: hashes.slice(half) };
+    const upper = { keys: keys.slice(half), items: items.slice(half), marks: marks.slice(half), shared };
     this.#leaves.splice(this.#leaf + 1, 0, upper);
     this.#bounds.splice(this.#leaf + 1, 0, keys[half]!);
     leaf.keys = keys.slice(0, half);
     leaf.items = items.slice(0, half);
-    leaf.hashes = hashes.slice(0, half);
+    leaf.marks = marks.slice(0, half);
+    this.#renewHeads(this.#leaf);
+    this.#renewHeads(this.#leaf + 1);
     this.#found = this.#leafSizes = null;
+  }
+
+  /** Call this when a bound of the leaf has changed. */
+  #renewHeads(index: number): void {
+    const leaf = this.#leaves[index]!;
+    const shared = sharedLength(this.#bounds[index]!, this.#bounds[index + 1] ?? "");
+    if (shared === leaf.shared) return;
+    leaf.shared = shared;
+    leaf.keys.forEach((key, at) => leaf.marks[at] = headOf(key, shared) + (leaf.marks[at]! >>> 0));
   }
 }
 

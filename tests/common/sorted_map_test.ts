@@ -83,3 +83,24 @@ Deno.test("a sorted map agrees with a Map when each key is near the last, across
     }
   }
 });
+
+Deno.test("a sorted map finds keys with long common prefixes, also after the leaves between them have gone", () => {
+  const random = new Random(5);
+  const map = new SortedMap<number>((item) => Math.imul(item, 0x9e3779b1));
+  const model = new Map<string, number>();
+  const ends = ["", "\0", "a", "~", "\x7f", "\x80", "é", "\uffff", "😀"];
+  const drawIn = (folder: string) => `${folder}/${Array.from({ length: 4 }, () => random.pick(ends)).join("")}`;
+  const fill = (folders: readonly string[]) => {
+    for (let item = 0; item < 1200 * folders.length; item++) {
+      const key = drawIn(random.pick(folders));
+      for (const target of [map, model]) target.set(key, item);
+    }
+  };
+  fill(["items/a", "items/bb", "other"]);
+  const doomed = [...model.keys()].filter((key) => key > "items/a/~" && key < "other/a");
+  for (const key of doomed) for (const target of [map, model]) target.delete(key);
+  fill(["items/b", "j"]);
+  assertEquals(map.toArray(), [...model.keys()].sort(compareKeys).map((key) => model.get(key)));
+  for (const key of [...model.keys(), ...doomed]) assertEquals(map.get(key), model.get(key), key);
+  assertEquals(map.sum, model.values().reduce((sum, item) => sum + Math.imul(item, 0x9e3779b1) | 0, 0));
+});
