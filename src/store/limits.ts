@@ -185,7 +185,7 @@ export const MAX_UNIT_BYTES = 6;
 export const MAX_BATCH_CALLS = 64;
 /**
  * The limit on a batch of commands, and on its results, as JSON. Both must fit in a datagram between hosts, because a
- * client that finds TCP blocked could not tell which commands to send again.
+ * client that finds TCP blocked could not tell which commands to send again. A node takes longer batches too.
  */
 export const MAX_BATCH_BYTES = 820;
 

@@ -17,6 +17,11 @@ const MIN_LEFT_MS = 20;
 const RESULT_MARGIN = 1.5;
 /** The space in a datagram for the name of a predecessor. */
 const PREDECESSOR_BYTES = 70;
+/**
+ * A batch for the node in this process needs no datagram, so its commands may be this many times as long. It stays
+ * below `SMALL_BYTES`, and so never waits for flow control.
+ */
+const LOCAL_FACTOR = 5;
 const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
 
 type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
@@ -94,7 +99,9 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
     const command = commandOf(call);
     const isValid = command[1] === undefined || idempotencyKeyError(command[1]) === null;
     if (!isValid || call.text.length > MAX_BATCH_BYTES || call.text.startsWith('[".')) return Infinity;
-    return Math.max(valueBytes(command) + 1, RESULT_MARGIN * resultBytes);
+    const { nodes, exchange } = this.router;
+    const factor = nodes.preferred === exchange.local?.name ? LOCAL_FACTOR : 1;
+    return Math.max((valueBytes(command) + 1) / factor, RESULT_MARGIN * resultBytes);
   }
 
   protected unitsOf(outcome: ProposeOutcome): number {

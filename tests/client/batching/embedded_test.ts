@@ -280,3 +280,13 @@ systemTest("an atLeast token is refused if it is malformed, from another cluster
   await node.client.connect(Bank).ask("all", undefined, { atLeast: null });
   assertEquals(batches, ["linearizable 1"]);
 });
+
+systemTest("the commands for a node in the same process share batches that are longer than a datagram", async () => {
+  await using node = await runNode({ machine: Bank, temporary: true });
+  const bank = node.client.connect(Bank);
+  const add = (at: number) => bank.do("add", ["a", 1], { idempotencyKey: `${at}`.padEnd(50, "-") });
+  await times(3, (at) => add(100 + at));
+  const sizes = requestSizes(node.client);
+  await times(40, add);
+  assertEquals(sizes, [40]);
+});
