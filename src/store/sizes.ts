@@ -8,22 +8,22 @@ const NOT_PRINTABLE_ASCII = /[^ -~]/;
 const NOT_LITERAL = /[^ !#-[\]-~]/;
 /** Up to this length, counting the escapes of a text is faster than serializing it. */
 const MAX_COUNTED_TEXT = 500;
+const UNITS = { space: 0x20, quote: 0x22, backslash: 0x5c, tilde: 0x7e };
 
 export function isShortAscii(text: string): boolean {
   return text.length <= MAX_COUNTED_TEXT && !NOT_PRINTABLE_ASCII.test(text);
 }
 
-function countOf(character: string, text: string): number {
-  let count = 0;
-  for (let at = text.indexOf(character); at >= 0; at = text.indexOf(character, at + 1)) count++;
-  return count;
-}
-
 function measureText(text: string): number {
-  if (!NOT_LITERAL.test(text)) return text.length + 2;
-  const mayHaveManyEscapes = text.length > MAX_COUNTED_TEXT && (text.includes('"') || text.includes("\\"));
-  if (mayHaveManyEscapes || NOT_PRINTABLE_ASCII.test(text)) return jsonBytes(text);
-  return text.length + 2 + countOf('"', text) + countOf("\\", text);
+  let bytes = text.length + 2;
+  if (!NOT_LITERAL.test(text)) return bytes;
+  if (text.length > MAX_COUNTED_TEXT) return jsonBytes(text);
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit < UNITS.space || unit > UNITS.tilde) return jsonBytes(text);
+    if (unit === UNITS.quote || unit === UNITS.backslash) bytes++;
+  }
+  return bytes;
 }
 
 /** Returns the JSON size of a value, with fast paths for ASCII strings, integers and arrays. */
@@ -52,6 +52,7 @@ function textBytes(text: string): number {
 
 export function scalarBytes(value: unknown): number {
   if (typeof value === "string") return textBytes(value);
+  if (Array.isArray(value) && value.length > 0) return valueBytes(value);
   if (typeof value === "boolean") return value ? 4 : 5;
   if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0) return jsonBytes([value]) - 2;
   let digits = 1;

@@ -99,8 +99,11 @@ export interface IndexSource {
 
 /** Returns the key of the item whose entry depends on this row; `null` if the index has none. */
 export function itemKeyOf({ prefix }: IndexFunction, key: string): string | null {
-  if (key.startsWith(prefix)) return key;
-  const marked = key.startsWith(MARKER_PREFIX) ? MACHINE_PREFIX + key.slice(MARKER_PREFIX.length) : null;
+  // Each write asks for each index. All keys start alike, so one later character rules most of them out sooner.
+  const at = MACHINE_PREFIX.length;
+  if ((prefix.length <= at || key[at] === prefix[at]) && key.startsWith(prefix)) return key;
+  const isMarker = key[at] === MARKER_PREFIX[at] && key.startsWith(MARKER_PREFIX);
+  const marked = isMarker ? MACHINE_PREFIX + key.slice(MARKER_PREFIX.length) : null;
   return marked?.startsWith(prefix) ? marked : null;
 }
 

@@ -128,6 +128,7 @@ const CALLS = new WeakMap<Invocation, Call>();
  * Parses a call once, however many parts of the node ask. A batch is scheduled and routed as its first command.
  */
 export function callOf(invocation: Invocation): Call {
+  if (invocation instanceof BatchedCommand) return invocation.parsed;
   let call = CALLS.get(invocation);
   if (call !== undefined) return call;
   if (invocation.kind === "batch") call = new Call("command", invocation.commands[0]?.[0] ?? "", invocation.token);
@@ -137,11 +138,29 @@ export function callOf(invocation: Invocation): Call {
   return call;
 }
 
+/** A command of a batch. It holds its `Call` itself, because adding to a `WeakMap` takes longer than parsing. */
+class BatchedCommand {
+  readonly kind = "command";
+  readonly #parsed: Call;
+
+  constructor(
+    readonly session: CommandCall["session"],
+    readonly text: string,
+    readonly token: string | undefined,
+    readonly idempotencyKey: string | undefined,
+  ) {
+    this.#parsed = new Call("command", text, token, idempotencyKey);
+  }
+
+  /** A getter, so that a copy with another text does not inherit it. */
+  get parsed(): Call {
+    return this.#parsed;
+  }
+}
+
 /** Returns the commands of a batch as calls of their own. */
 export function commandsOf({ commands, session, token }: BatchCall): CommandCall[] {
-  return commands.map((
-    [text, idempotencyKey],
-  ) => ({ kind: "command", session, text, token, idempotencyKey } as CommandCall));
+  return commands.map(([text, key]) => new BatchedCommand(session, text, token, key) as CommandCall);
 }
 
 /** Returns a query as errors quote it. Text that is not JSON stays as it is, to show the mistake. */
