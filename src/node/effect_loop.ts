@@ -22,26 +22,11 @@ export interface EffectLoop {
 export class EffectLoop extends BaseEffectLoop<NodeState> {
   /** Restore the node first. Its state must be the one in the store. */
   constructor(node: Steppable, override readonly store: Store, override readonly outside: Outside) {
-    const takeEffects = () => sendForwards(node.takeEffects(), outside);
-    super({ step: (input) => node.step(input as Input), save: () => node.save(), takeEffects }, store, outside);
+    super(node, store, outside);
   }
 
   /** Also compares the fields that the node's parts save. */
   protected override isSame(a: NodeState, b: NodeState): boolean {
     return sameState(a, b);
   }
-}
-
-/**
- * Sends the forwards that need no save, and returns the other effects. The base loop would save for them, because it
- * exempts only a `sync`.
- */
-function sendForwards(effects: Effect[], outside: Outside): Effect[] {
-  let rest = effects;
-  for (const effect of effects) {
-    if (effect.kind !== "send" || !effect.beforeSave || effect.message.type !== "forward") continue;
-    outside.send(effect.to, effect.message);
-    rest = rest.filter((other) => other !== effect);
-  }
-  return rest;
 }

@@ -8,6 +8,8 @@ export interface PositionRequestMessage extends Typed<"position_request"> {
   readonly poll: number;
   /** Set if the poll only checks the cluster's health, so that the text logs can leave it out. */
   readonly isRoutine?: boolean;
+  /** Set if the answer may show progress that is not saved yet. That can only delay a read. */
+  readonly forRead?: boolean;
 }
 
 /**

@@ -78,7 +78,8 @@ export class ReadBarrier {
     if (reads.length === 0 || this.#polls.size >= MAX_POLLS) return;
     this.#withoutPoll = [];
     if (this.node.isMaster && this.isCurrent(null)) return this.#release(reads);
-    const poll = this.node.membership.polls.begin(() => this.review(), reads.every(({ isRoutine }) => isRoutine));
+    const isRoutine = reads.every(({ isRoutine }) => isRoutine);
+    const poll = this.node.membership.polls.begin(() => this.review(), { isRoutine, forRead: true });
     this.#latest = { poll, batch: this.node.out.batch };
     this.#polls.set(poll, reads);
     // A sole member is a quorum by itself.

@@ -1,3 +1,4 @@
+import type { Draft } from "../../common/draft.ts";
 import type { Position, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
@@ -17,6 +18,8 @@ export interface Poll {
   readonly number: number;
   /** Whether it only checks the cluster's health, so that the text logs can leave it out. */
   readonly isRoutine: boolean;
+  /** Whether it is for a read, which need not wait for any node's save. */
+  readonly forRead: boolean;
   /** The answers so far, by member. */
   readonly answers: Map<string, Position>;
   /** Called after each answer. */
@@ -51,11 +54,11 @@ export class Polls {
   }
 
   /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. */
-  begin(answered: () => void, isRoutine = false): Poll {
+  begin(answered: () => void, { isRoutine = false, forRead = false } = {}): Poll {
     // Start at a random number, so that replies to polls from before a restart do not match.
     if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * POLL_START_RANGE);
     const answers = new Map<string, Position>();
-    const poll: Poll = { number: ++this.#lastNumber, isRoutine, answers, answered };
+    const poll: Poll = { number: ++this.#lastNumber, isRoutine, forRead, answers, answered };
     this.#open.set(poll.number, poll);
     this.#ask(poll);
     if (this.#open.size === 1) this.#setTimer();
@@ -73,9 +76,11 @@ export class Polls {
   }
 
   /** Answers a peer with the position of this node. */
-  receiveRequest(from: string, { poll, isRoutine }: PositionRequestMessage): void {
-    const { hasQuorum } = this.quorumCheck;
-    this.node.out.send(from, { type: "position", poll, ...this.position, hasQuorum, ...(isRoutine && { isRoutine }) });
+  receiveRequest(from: string, { poll, isRoutine, forRead = false }: PositionRequestMessage): void {
+    const { position, node: { out }, quorumCheck: { hasQuorum } } = this;
+    // If a vote has just ended an instance, the answer must not overtake it, or the peer would ask for a snapshot.
+    const beforeSave = forRead && (position.hasAccepted || !out.hasVoted);
+    out.send(from, { type: "position", poll, ...position, hasQuorum, ...(isRoutine && { isRoutine }) }, beforeSave);
   }
 
   /** Answers a peer that only needs to know that this node is there. */
@@ -113,15 +118,18 @@ export class Polls {
    * Also asks peers that replied as non-voters, which may have been admitted since, and those for which a replaced host
    * replied.
    */
-  #ask({ number, answers, isRoutine }: Poll): void {
+  #ask({ number, answers, isRoutine, forRead }: Poll): void {
     const { name: self, peers, out, instanceNumber, state: { members } } = this.node;
     answers.set(self, this.position);
     const open = peers.filter((name) => {
       const { voter = null, instanceNumber: theirs = 0 } = answers.get(name) ?? {};
       return voter === null || (theirs <= instanceNumber && !members.isVoter(name, voter));
     });
-    const request = { type: "position_request", poll: number, ...(isRoutine && { isRoutine }) } as const;
-    for (const name of open) out.send(name, request);
+    const request: Draft<PositionRequestMessage> = { type: "position_request", poll: number };
+    if (isRoutine) request.isRoutine = true;
+    // The messages reveal the cluster ID, which a quorum has saved only once it has voted in instance 1.
+    if (forRead && instanceNumber > 1) request.forRead = true;
+    for (const name of open) out.send(name, request, request.forRead);
     this.quorumCheck.asked(open);
     // The last snapshot request or its reply may have been lost.
     const ahead = peers.filter((name) => !open.includes(name) && answers.get(name)!.instanceNumber > instanceNumber);

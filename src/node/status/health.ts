@@ -87,7 +87,7 @@ export class Health {
 
   #beginPoll(requester: Requester): void {
     const { env, state: { clusterId }, membership: { polls } } = this.node;
-    const poll = polls.begin(() => this.review(), true);
+    const poll = polls.begin(() => this.review(), { isRoutine: true });
     this.#pending.set(requester.requestId, { requester, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
 

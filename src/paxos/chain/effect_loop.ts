@@ -136,13 +136,10 @@ export function sameDurableState(a: DurableState, b: DurableState): boolean {
     sameProposalId(a.acceptor.acceptedId, b.acceptor.acceptedId);
 }
 
-/**
- * Whether the effect requires a save. A sync marked `beforeSave` does not, but such an accept does, for the proposer's
- * own vote.
- */
+/** Whether the effect requires a save. An accept does even with `beforeSave`, for the proposer's own vote. */
 function needsSave(effect: BaseEffect): boolean {
   const { kind, beforeSave, message } = effect as BaseEffect & { readonly message: { readonly type: string } };
-  if (kind === "send") return !beforeSave || message.type !== "sync";
+  if (kind === "send") return !beforeSave || message.type === "accept";
   return (kind === "respond" || kind === "chosen") && !beforeSave;
 }
 

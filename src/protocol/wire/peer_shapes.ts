@@ -148,7 +148,7 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
     { memory: name, address: text(300), instead: orNull(text(100)) },
     { ...instance, for: openRecord({ name }) },
   ],
-  position_request: [{ poll: whole() }, { isRoutine: flag }],
+  position_request: [{ poll: whole() }, { isRoutine: flag, forRead: flag }],
   probe: [{}],
   ticket_request: [{}],
   extension_request: [{ idleAt: whole(), number: whole() }],

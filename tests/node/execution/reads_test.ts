@@ -1,6 +1,7 @@
 // Linearizable quorum reads.
 import type { Position } from "../../../src/protocol/messages.ts";
 import { MAX_POLLS, MAX_READS } from "../../../src/node/execution/read_barrier.ts";
+import type { Input } from "../../../src/node/ports.ts";
 import { FollowingNode } from "../../../src/mod.ts";
 import { ReplicatedValue } from "../../../src/node/replicated_value.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -93,6 +94,22 @@ Deno.test("a vote from before a restart is not private, even after a retransmiss
   cluster.start("C");
   assert(cluster.runUntil(() => votes > 0, 200));
   assertEquals([position().hasAccepted, position().privateVote], [true, undefined]);
+});
+
+Deno.test("the poll of a read and its answers wait for no save, unlike those of a removal (M8)", () => {
+  const cluster = withOpenProposal("A");
+  const waitsForSave = (name: string, input: Input): boolean[] => {
+    cluster.node(name).step(input);
+    const effects = cluster.node(name).takeEffects();
+    return effects.flatMap((effect) => effect.kind === "send" && "poll" in effect.message ? [!effect.beforeSave] : []);
+  };
+  const request = { operation: "get", requestId: "r", local: false, timeoutMs: 1000 } as const;
+  assertEquals(waitsForSave("A", { kind: "request", from: "", request }), [false, false]);
+  const { clusterId } = cluster.node("A").state;
+  for (const forRead of [true, false]) {
+    const message = { type: "position_request", poll: 1, forRead, clusterId: clusterId! } as const;
+    assertEquals(waitsForSave("B", { kind: "message", from: "A", message }), [!forRead]);
+  }
 });
 
 Deno.test("a pending read needs a quorum of the new members after a membership change (M8)", () => {
