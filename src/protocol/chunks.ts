@@ -9,7 +9,7 @@ import type { Typed } from "../paxos/chain/messages.ts";
 export type StreamKind = "update" | "proposal" | "slice" | "message";
 
 /**
- * A part of a stream. Offsets and lengths count UTF-16 units.
+ * A stream, or a part of one. Offsets and lengths count UTF-16 units.
  *
  * @internal
  */
@@ -36,16 +36,6 @@ export interface Ack extends Typed<"ack">, Pick<Chunk, "id" | "offset" | "sentAt
 }
 
 /**
- * A message that has IDs in place of its large updates.
- *
- * @internal
- */
-export interface Abridged extends Typed<"abridged"> {
-  /** It is validated once the updates are filled in. */
-  readonly content: unknown;
-}
-
-/**
  * Asks for a large update that the sender lacks.
  *
  * @internal
@@ -55,9 +45,9 @@ export interface Wants extends Typed<"wants"> {
 }
 
 /** @internal */
-export type FlowMessage = Chunk | Ack | Abridged | Wants;
+export type FlowMessage = Chunk | Ack | Wants;
 
 export function isFlowMessage(message: Typed): message is FlowMessage {
   const { type } = message;
-  return type === "chunk" || type === "ack" || type === "abridged" || type === "wants";
+  return type === "chunk" || type === "ack" || type === "wants";
 }

@@ -187,8 +187,6 @@ export interface FetchMessage extends Positioned<"fetch"> {
   readonly cursor: Cursor | null;
   /** The value that the final snapshot must have as its `answers`. */
   readonly answers: string | null;
-  /** Added by flow control: the IDs of the large updates that the sender has. */
-  readonly has?: readonly string[];
 }
 
 /**

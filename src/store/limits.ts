@@ -103,9 +103,6 @@ export const MAX_GROWN_ENTRY_BYTES = 300_000;
 /** The maximum length of a text that flow control sends in chunks, which is that of a line over TCP. */
 export const MAX_STREAM_UNITS: number = 4 * 1024 * 1024;
 
-/** Maximum number of large updates that one request lists by their IDs. */
-export const MAX_NAMED = 16;
-
 /** Maximum size of the result that a session caches for retries. */
 export const MAX_RESULT_BYTES = 1_000;
 

@@ -117,7 +117,7 @@ function withUnknownKeys(data: unknown): unknown {
 
 Deno.test("unknown keys are tolerated at every depth of peer messages and responses", () => {
   for (const message of Object.values(MESSAGES)) {
-    const envelope = JSON.parse(encodePeerMessage(message, SENDER));
+    const envelope = JSON.parse(encodePeerMessage({ type: "probe" }, SENDER));
     const text = JSON.stringify({ ...envelope, kind: "requests", message: withUnknownKeys(message) });
     const decoded = decodeDatagram(text);
     assert(decoded.kind === "peer", decoded.kind === "bad" ? decoded.reason : text);

@@ -44,7 +44,8 @@ Deno.test("a text that a state file could not hold, or that is more than an entr
 
 Deno.test("tabs in another datagram are ordinary whitespace", () => {
   for (const message of Object.values<PeerMessage>(MESSAGES)) {
-    const decoded = decodeDatagram(JSON.stringify(JSON.parse(encodePeerMessage(message, SENDER)), null, "\t"));
+    const envelope = JSON.parse(encodePeerMessage({ type: "probe" }, SENDER));
+    const decoded = decodeDatagram(JSON.stringify({ ...envelope, message }, null, "\t"));
     assert(decoded.kind === "peer");
     assertEquals(decoded.message, message);
   }

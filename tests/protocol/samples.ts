@@ -57,7 +57,6 @@ export const MESSAGES: { readonly [Type in PeerMessage["type"]]: PeerMessage & {
   extension_request: { type: "extension_request", idleAt: 7, number: 1 },
   chunk: { type: "chunk", id: "s", kind: "update", length: 2, offset: 0, text: "x", sentAtMs: 1, tcp: true },
   ack: { type: "ack", id: "s", offset: 0, upTo: 1, sentAtMs: 1, tcp: true },
-  abridged: { type: "abridged", content: null },
   wants: { type: "wants", id: "s" },
   hello: {
     type: "hello",

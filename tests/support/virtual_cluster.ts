@@ -20,7 +20,7 @@ import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
-import { jsonBytes } from "../../src/store/limits.ts";
+import { utf8Bytes } from "../../src/store/limits.ts";
 import {
   decodeDatagram,
   encodePeerMessage,
@@ -193,7 +193,7 @@ export class VirtualCluster {
     };
     const loop: EffectLoop = this.options.hasFlowControl?.(name)
       ? new FlowLoop(node, changeLog ?? stateFile, outside, {
-        sizeOf: (message) => jsonBytes({ cluster: "test", from: name, leaseWindowMs: 0, message }),
+        sizeOf: (message) => utf8Bytes(encodePeerMessage(message, { cluster: "test", from: name, leaseWindowMs: 0 })),
         report: () => {},
       })
       : new EffectLoop(node, changeLog ?? stateFile, outside);

@@ -19,7 +19,7 @@ const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map<TimerName, 
   ["fetch", "slice"],
 ]);
 
-export interface FlowOptions extends Pick<FlowHost, "sizeOf" | "report" | "swap"> {
+export interface FlowOptions extends Pick<FlowHost, "sizeOf" | "report"> {
   readonly flowClass?: typeof FlowControl;
 }
 
@@ -63,15 +63,8 @@ export class FlowLoop extends EffectLoop {
 
   override push(...inputs: Input[]): void {
     if (this.stopped) return;
-    const passed: Input[] = [];
-    for (const input of inputs) {
-      if (input.kind !== "message") passed.push(input);
-      else {
-        const message = this.#flow.receive(input.from, input.message);
-        if (message !== null) passed.push(message === input.message ? input : { ...input, message });
-      }
-    }
-    super.push(...passed);
+    const pass = (input: Input) => input.kind === "message" ? this.#flow.receive(input.from, input.message) : input;
+    super.push(...inputs.map(pass).filter((input) => input !== null));
     this.#afterStep();
   }
 
@@ -80,14 +73,13 @@ export class FlowLoop extends EffectLoop {
     this.outside.cancelTimer(LINKS_CHANGED);
   }
 
-  #afterStep(isReviewDue: boolean = this.#flow.needsReview): void {
-    if (this.stopped) return;
-    if (isReviewDue && this.#flow.review()) return this.push({ kind: "timer", name: LINKS_CHANGED });
-    if (this.#isTimerSet || !this.#flow.isActive) return;
+  #afterStep(): void {
+    if (this.stopped || this.#isTimerSet || !this.#flow.isActive) return;
     this.#isTimerSet = true;
     this.outside.setTimer(LINKS_CHANGED, REVIEW_MS, () => {
       this.#isTimerSet = false;
-      this.#afterStep(true);
+      this.#flow.review();
+      this.push({ kind: "timer", name: LINKS_CHANGED });
     });
   }
 }

@@ -10,7 +10,7 @@
 // - TCP blocked, from `TCP_TIMEOUTS`: the link changes to UDP. It stays there, even when it is healthy again, until
 //   something that was sent over TCP is acknowledged.
 // - Silent, above `TCP_TIMEOUTS`: UDP has failed too, so proposals stop waiting for this peer.
-// - Down, from `DOWN_TIMEOUTS`: each timeout drops all streams but those of updates.
+// - Down, from `DOWN_TIMEOUTS`: each timeout drops all streams.
 //
 // A range of a stream moves from `unsent` to `#flights`, and back if it is lost.
 //
@@ -24,6 +24,7 @@
 // Source: RFC 9002, section 6.
 import type { Ack, Chunk, StreamKind } from "../../protocol/chunks.ts";
 import { MAX_DATAGRAM_BYTES } from "../../store/limits.ts";
+import { SLOWEST_BYTES_PER_MS } from "../replication/whole_updates.ts";
 import { Window } from "./window.ts";
 
 /** A message of this size fits in one IP packet, also when it is encrypted. */
@@ -34,6 +35,8 @@ const PACKET_UNITS = 820;
 const MAX_UDP_WINDOW = 72 * PACKET_UNITS;
 /** Over TCP, a window is split into this many chunks, within the limits on their size. */
 const CHUNKS_PER_WINDOW = 4;
+/** Maximum number of streams of one kind. */
+const MAX_QUEUED = 8;
 /** The first timeout. It doubles with each further one in a row. */
 const MIN_TIMEOUT_MS = 200;
 /** The limit of that doubling, and of the round trip from which a timeout is computed. */
@@ -94,10 +97,6 @@ export class Link {
   readonly window: Window = new Window();
   /** Oldest first. */
   streams: Stream[] = [];
-  /** The large updates that the peer has named in its last request for a slice. */
-  peerHas: readonly string[] = [];
-  /** When an update was last proposed after waiting in vain for this peer. */
-  missedAtMs = -Infinity;
   #flights: Flight[] = [];
   #inFlight = 0;
   #usesTcp = true;
@@ -110,6 +109,10 @@ export class Link {
   #measuredAtMs = -Infinity;
   #usedAtMs = -Infinity;
   #turn = 0;
+  /** By type of message, the key of the last one that was sent as it is. */
+  readonly #lastKeys = new Map<string, string>();
+  /** The last proposal that has arrived, and until when the peer may be saving it. */
+  #delivered = { key: "", untilMs: 0 };
 
   constructor(private readonly host: LinkHost) {}
 
@@ -117,8 +120,7 @@ export class Link {
     return Math.min(this.window.units, this.#usesTcp ? Infinity : MAX_UDP_WINDOW);
   }
 
-  /** The size of a chunk. A message that is no larger need not be split. */
-  get chunkUnits(): number {
+  get #chunkUnits(): number {
     const share = Math.min(Math.floor(this.window.units / CHUNKS_PER_WINDOW), MAX_DATAGRAM_BYTES);
     return Math.max(this.#usesTcp ? share : 0, PACKET_UNITS);
   }
@@ -128,17 +130,9 @@ export class Link {
     return this.#timeouts > 0;
   }
 
-  get isCongested(): boolean {
-    return this.isLate || this.#inFlight >= this.windowUnits;
-  }
-
   /** Whether probes over both TCP and UDP are unanswered. */
   get isSilent(): boolean {
     return this.#timeouts > TCP_TIMEOUTS;
-  }
-
-  get isDown(): boolean {
-    return this.#timeouts >= DOWN_TIMEOUTS;
   }
 
   /**
@@ -156,37 +150,51 @@ export class Link {
     return Math.min(Math.max(this.window.roundTripMs, nowMs - (this.#flights[0]?.sentAtMs ?? nowMs)), maxMs);
   }
 
-  find(key: string): Stream | undefined {
-    return this.streams.find((stream) => stream.key === key);
+  /** Returns whether a message with this key is on its way, or has only just arrived. */
+  has(key: string): boolean {
+    const { key: delivered, untilMs } = this.#delivered;
+    return this.streams.some((stream) => stream.key === key) || (key === delivered && this.host.now() < untilMs);
+  }
+
+  /** Returns whether a text of this length would hold nothing up, because it fits the window or will be dropped. */
+  carries(units: number): boolean {
+    return units <= this.windowUnits || this.isSilent;
+  }
+
+  /** Returns whether a message needs no stream. A repetition does, because the first copy may have met a firewall. */
+  takesAsItIs(type: string, key: string, bytes: number): boolean {
+    // The peer may only be dropping chunks, as a host of another cluster does.
+    if (this.#timeouts >= DOWN_TIMEOUTS) return bytes <= MAX_DATAGRAM_BYTES;
+    const isCongested = this.isLate || this.#inFlight >= this.windowUnits;
+    if (bytes > this.#chunkUnits || isCongested || type === "snapshot") return false;
+    if (this.#lastKeys.get(type) === key || this.has(key)) return false;
+    this.#lastKeys.set(type, key);
+    return true;
   }
 
   add(content: Pick<Stream, "id" | "kind" | "text" | "key">): void {
     const wasActive = this.isActive;
     if (!wasActive) this.#waitsSinceMs = this.host.now();
     this.#restartIfUnused();
+    // Drop the second oldest: the oldest is already being sent, and the newest are the most useful.
+    const queued = this.streams.filter(({ kind }) => kind === content.kind);
+    if (queued.length >= MAX_QUEUED) this.#remove(queued[1]!);
     this.streams.push({ ...content, upTo: 0, unsent: [[0, content.text.length]] });
     if (!this.isLate) this.#fillWindow();
-    else if (!wasActive) this.probe(this.#usesTcp);
+    else if (!wasActive) this.#probe(this.#usesTcp);
   }
 
-  cancel(isObsolete: (stream: Stream) => boolean): void {
-    this.streams = this.streams.filter((stream) => !isObsolete(stream));
+  #remove(stream: Stream): void {
+    this.streams = this.streams.filter((other) => other !== stream);
   }
 
-  /** Call this for each message from the peer, which may have just come back. */
-  heard(): void {
-    if (!this.isSilent || this.host.now() - this.#probedAtMs < TCP_PROBE_MS) return;
-    this.probe(true);
-    this.probe(false);
-  }
-
-  /** Records the round trip of a heartbeat, which may be negative after a restart. */
+  /** Call this for each heartbeat, with its round trip. That is negative if it is unknown, as after a restart. */
   heardHeartbeat(tookMs: number): void {
     if (tookMs >= 0) this.window.sample(tookMs);
     if (tookMs >= 0 && !this.isActive) this.window.roundTripMs = tookMs;
-    if (!this.#usesTcp) this.probe(true);
+    if (!this.#usesTcp) this.#probe(true);
     // An echo is distorted by clock drift, and a round trip that seems too long would allow too large a window.
-    if (!this.isActive && this.window.isDistant) this.probe(false);
+    if (this.isSilent || (!this.isActive && this.window.isDistant)) this.#probe(false);
     this.#restartIfUnused();
   }
 
@@ -213,7 +221,7 @@ export class Link {
       if (isOwn && from === offset && flight.sentAtMs === sentAtMs) {
         this.window.acknowledged(to - from, flight.inFlight, this.#queuedElsewhere(sentAtMs), nowMs - sentAtMs);
         this.#measuredAtMs = nowMs;
-        if (flight.inFlight >= this.chunkUnits * USED_CHUNK_SHARE) this.#usedAtMs = nowMs;
+        if (flight.inFlight >= this.#chunkUnits * USED_CHUNK_SHARE) this.#usedAtMs = nowMs;
       } else if (!isOwn || to > upTo || flight.sentAtMs > sentAtMs) {
         if (flight.sentAtMs >= lostBeforeMs) return true;
         flight.stream.unsent.unshift(flight.range);
@@ -223,7 +231,10 @@ export class Link {
       return false;
     });
     const isComplete = stream !== undefined && upTo >= stream.text.length;
-    if (isComplete) this.cancel((other) => other === stream);
+    if (isComplete && stream.kind === "proposal") {
+      this.#delivered = { key: stream.key, untilMs: nowMs + stream.text.length / SLOWEST_BYTES_PER_MS };
+    }
+    if (isComplete) this.#remove(stream);
     else if (stream?.unsent.length === 0 && !this.#flights.some((flight) => flight.stream === stream)) {
       // The peer has restarted, or dropped the beginning for lack of space.
       stream.upTo = upTo;
@@ -246,11 +257,11 @@ export class Link {
     if (!this.isActive || nowMs - this.#waitsSinceMs < limitMs) return;
     this.#waitsSinceMs = nowMs;
     if (++this.#timeouts >= TCP_TIMEOUTS) this.giveUpTcp();
-    this.probe(this.#usesTcp);
-    if (!this.isDown) return;
-    // Drop all streams but updates: Paxos tolerates lost messages, and these would be stale by now.
-    this.cancel(({ kind }) => kind !== "update");
-    for (const { stream, range } of this.#flights.splice(0)) stream.unsent.unshift(range);
+    this.#probe(this.#usesTcp);
+    if (this.#timeouts < DOWN_TIMEOUTS) return;
+    // Paxos tolerates lost messages, and these would be stale by now.
+    this.streams = [];
+    this.#flights = [];
     this.#inFlight = 0;
   }
 
@@ -258,7 +269,7 @@ export class Link {
     this.#usesTcp = false;
   }
 
-  probe(tcp: boolean): void {
+  #probe(tcp: boolean): void {
     const { id = "", kind = "message", text = "" } = this.streams[0] ?? {};
     const sentAtMs = Math.floor(this.host.now());
     if (tcp) this.#probedAtMs = sentAtMs;
@@ -269,7 +280,7 @@ export class Link {
     while (this.#inFlight < this.windowUnits) {
       const stream = this.#nextStream();
       if (stream === undefined) return;
-      if (!this.#usesTcp && this.host.now() - this.#probedAtMs >= TCP_PROBE_MS) this.probe(true);
+      if (!this.#usesTcp && this.host.now() - this.#probedAtMs >= TCP_PROBE_MS) this.#probe(true);
       const [start, end] = stream.unsent.shift()!;
       const from = Math.max(start, stream.upTo);
       if (from >= end) continue;
@@ -296,8 +307,10 @@ export class Link {
   #nextChunk({ id, kind, text }: Stream, offset: number, end: number): Chunk {
     const sentAtMs = Math.floor(this.host.now());
     const tcp = this.#usesTcp;
-    for (let units = Math.min(this.chunkUnits, end - offset);;) {
-      const part = text.slice(offset, offset + units);
+    const isWhole = tcp && text.length <= this.windowUnits;
+    for (let units = Math.min(isWhole ? Infinity : this.#chunkUnits, end - offset);;) {
+      // UTF-8 cannot encode half of a surrogate pair.
+      const part = text.slice(offset, offset + units + Number(text.codePointAt(offset + units - 1)! > 0xffff));
       const chunk: Chunk = { type: "chunk", id, kind, length: text.length, offset, text: part, sentAtMs, tcp };
       const excess = tcp ? 0 : this.host.sizeOf(chunk) - PACKET_BYTES;
       if (excess <= 0 || units === 1) return chunk;

@@ -45,7 +45,7 @@ export class Reassembly {
       stream.text += next.text.slice(stream.text.length - next.offset);
     }
     if (stream.text.length === length) {
-      // A finished update is not remembered here, so that a peer can send it again after `LargeUpdates` has evicted it.
+      // A finished update is not remembered here, so that a peer can send it again after `SentAhead` has evicted it.
       if (kind !== "update") setBounded(this.#completed, id, true, MAX_STREAMS);
       return { upTo: length, text: stream.text };
     }
@@ -55,11 +55,6 @@ export class Reassembly {
     this.#streams.set(id, stream);
     this.expire(nowMs);
     return { upTo: stream.text.length };
-  }
-
-  /** Returns whether an incomplete stream of this kind has got a chunk since that time. */
-  isArriving(kind: StreamKind, sinceMs: number): boolean {
-    return this.#streams.values().some((stream) => stream.kind === kind && stream.heardAtMs >= sinceMs);
   }
 
   expire(nowMs: number): void {

@@ -1,7 +1,7 @@
 /** The window before the first measurement, in UTF-16 units. Sending it takes 50 ms at 5 Mbit/s. */
 const INITIAL_UNITS = 32_000;
-/** The largest window. A TCP connection's send buffer holds four times as many bytes. */
-const MAX_UNITS = 1_000_000;
+/** The largest window. It holds the largest update, and a TCP connection's send buffer holds it. */
+const MAX_UNITS = 2_500_000;
 /** What each link may queue beyond its share. It makes the windows of links with a common bottleneck converge. */
 const FAIR_UNITS = 2000;
 /**

@@ -41,13 +41,18 @@ export const MAX_PACKED_UNITS = 16_000;
 /** Maximum size of a batch sent to another host, chosen to avoid IP fragmentation. */
 export const MAX_REMOTE_UNITS = 900;
 
+/** Encloses a chunk's text, which follows the object. Inside of it, that JSON text would be escaped a second time. */
+const CHUNK_MARK = "\f";
+
 /**
  * A node that knows nothing of `protocol` would ignore that field, and vote. It drops these datagrams because they lack
  * a field named `leaseWindowMs`, so that name must not return.
  */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
   const names = `"cluster":${JSON.stringify(cluster)},"from":${JSON.stringify(from)}`;
-  return `{${names},"protocol":${PROTOCOL_VERSION},"leaseMs":${leaseWindowMs},"message":${messageJson(message)}}`;
+  const start = `{${names},"protocol":${PROTOCOL_VERSION},"leaseMs":${leaseWindowMs},"message":`;
+  if (message.type !== "chunk") return `${start}${messageJson(message)}}`;
+  return `${start}${JSON.stringify({ ...message, text: undefined })}}${CHUNK_MARK}${message.text}${CHUNK_MARK}`;
 }
 
 /** Packs requests to one node into as few datagrams as possible, in their order. */
@@ -95,7 +100,7 @@ const responsesDatagram = openRecord({ cluster: clusterName, responses: listOf(c
 
 /** Parses a datagram. It never throws. */
 export function decodeDatagram(text: string): Decoded {
-  const json = parseMessage(text, true);
+  const json = parseChunk(text) ?? parseMessage(text, true);
   if (typeof json !== "object" || json === null) return { kind: "bad", reason: "it is not JSON" };
   const { cluster, requests, protocol } = json as { cluster?: unknown; requests?: unknown; protocol?: number };
   if ("message" in json && protocol !== PROTOCOL_VERSION && peerHeader(json) === null) {
@@ -124,6 +129,16 @@ export function decodeDatagram(text: string): Decoded {
     ...(typeof cluster === "string" && { cluster }),
     ...(typeof requestId === "string" && { requestId }),
   };
+}
+
+/** Returns the datagram of a chunk, with the text in its place; `null` for any other datagram. */
+function parseChunk(text: string): unknown {
+  if (!text.endsWith(CHUNK_MARK)) return null;
+  const end = text.indexOf(CHUNK_MARK);
+  const json = Object(tryParse(text.slice(0, end)));
+  if (json.message?.type !== "chunk" || end === text.length - 1) return null;
+  json.message.text = text.slice(end + 1, -1);
+  return json;
 }
 
 function pack(

@@ -5,7 +5,7 @@ import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Predecessor } from "../heartbeat.ts";
 import type { Member } from "../../store/members.ts";
 import type { Snapshot } from "../../store/snapshot.ts";
-import { MAX_NAMED, MAX_STREAM_UNITS } from "../../store/limits.ts";
+import { MAX_STREAM_UNITS } from "../../store/limits.ts";
 import {
   anything,
   finite,
@@ -135,10 +135,7 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
   }],
   slow_run: [{ ...instance, run: openRecord({ ...instance, now: whole(), operations }) }],
   overlong: [{ ...instance, overlong: openRecord({ id: text(), name: text(), text: text() }) }],
-  fetch: [
-    { ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) },
-    { has: listOf(streamId, MAX_NAMED) },
-  ],
+  fetch: [{ ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }],
   slice: [{ ...instance, slice, size: digest }],
   snapshot: [{ ...instance, snapshot: wholeOrSummary, lease: leaseView, answers: orNull(name) }, {
     hasVote: flag,
@@ -158,6 +155,5 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
   ],
   chunk: [{ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }],
   ack: [{ ...echoed, upTo: offset }],
-  abridged: [{ content: anything }],
   wants: [{ id: streamId }],
 });

@@ -106,8 +106,7 @@ const LIMIT_MS = 3 * STALL_MS;
 class LosesAccepts extends Bandwidth {
   override delayOf({ type, content }: Datagram): number | null {
     const isChunk = content.kind === "peer" && content.message.type === "chunk" && content.message.kind === "proposal";
-    const mayBeAccept = type === "accept" || type === "abridged" || isChunk;
-    return mayBeAccept ? null : 0;
+    return type === "accept" || isChunk ? null : 0;
   }
 }
 

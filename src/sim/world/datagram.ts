@@ -1,5 +1,5 @@
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { jsonBytes } from "../../store/limits.ts";
+import { jsonBytes, utf8Bytes } from "../../store/limits.ts";
 import {
   type Decoded,
   decodeDatagram,
@@ -66,6 +66,7 @@ let lastMeasured: { readonly message: PeerMessage; readonly bytes: number } | nu
 
 /** Returns the size of a message on the wire. Flow control and the network both ask for it. */
 export function sizeOf(message: PeerMessage): number {
+  if (message.type === "chunk") return jsonBytes({ ...message, text: "" }) + utf8Bytes(message.text) + ENVELOPE_BYTES;
   if (lastMeasured?.message !== message) lastMeasured = { message, bytes: jsonBytes(message) + ENVELOPE_BYTES };
   return lastMeasured.bytes;
 }

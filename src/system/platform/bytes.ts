@@ -5,8 +5,6 @@ const SLAB_BYTES = 32_768;
 const MAX_SLICE_BYTES = SLAB_BYTES / 4;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-const ALL_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => byte);
 let slab = new ArrayBuffer(0);
 let usedBytes = 0;
 
@@ -26,18 +24,6 @@ export function encodeText(text: string): Uint8Array {
   const bytes = allocate(text.length);
   // Only ASCII fits in one byte per UTF-16 code unit.
   return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
-}
-
-/** Exchanges the two characters of each pair in a well-formed text. With many matches, `replaceAll` is far slower. */
-export function swapAscii(text: string, pairs: readonly (readonly [string, string])[]): string {
-  const table = ALL_BYTES.slice();
-  for (const [a, b] of pairs) {
-    table[a.charCodeAt(0)] = b.charCodeAt(0);
-    table[b.charCodeAt(0)] = a.charCodeAt(0);
-  }
-  const bytes = encodeText(text);
-  for (let at = 0, { length } = bytes; at < length; at++) bytes[at] = table[bytes[at]!]!;
-  return decoder.decode(bytes);
 }
 
 export function concat(parts: readonly Uint8Array[]): Uint8Array {

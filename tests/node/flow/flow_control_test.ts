@@ -2,6 +2,7 @@
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
 import { isFlowMessage } from "../../../src/protocol/chunks.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
+import { Bandwidth } from "../../../src/sim/world/bandwidth.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
@@ -16,7 +17,7 @@ const MODES = [FollowingNode, MasterNode];
 const write = (cluster: SlowCluster, at = "A", value = LARGE, key = "large") =>
   cluster.propose(cluster.at(at), value, { key }, 60_000);
 const valuesOf = ({ nodes }: SlowCluster) => nodes.map(({ state }) => state.store.rows.get("large")?.[1]);
-const isAbridged = (message: PeerMessage) => message.type === "abridged";
+const isProposal = (message: PeerMessage) => message.type === "chunk" && message.kind === "proposal";
 const isUpdate = (message: PeerMessage) => message.type === "chunk" && message.kind === "update";
 
 /** Loses further messages, and returns a function that ends that. */
@@ -89,7 +90,7 @@ Deno.test("a value of any size is chosen after TCP was blocked, also with a node
 
 Deno.test("a peer that misses the accept of an update that it has does not fetch the value again", () => {
   const cluster = new SlowCluster();
-  const stop = lose(cluster, (_from, to, message) => to === "C" && isAbridged(message));
+  const stop = lose(cluster, (_from, to, message) => to === "C" && isProposal(message));
   const answers = write(cluster);
   cluster.runUntil(() => isChosen(answers));
   stop();
@@ -211,7 +212,7 @@ Deno.test("a large update can still be fetched after its accept has waited 35 s 
   let isPrepared = false, hasHung = false;
   lose(cluster, (from, to, message) => {
     isPrepared ||= message.type === "prepare";
-    return from + to === "AC" && isAbridged(message);
+    return from + to === "AC" && isProposal(message);
   });
   cluster.saveFate = (name) => {
     const hangs = name === "B" && isPrepared && !hasHung;
@@ -252,4 +253,39 @@ Deno.test("a member that has just joined gets no large update in an accept", () 
   lose(cluster, (_from, _to, message) => (assert(JSON.stringify(message).length < 100_000), false));
   const answers = write(cluster, "A", "x".repeat(200_000));
   assert(cluster.runUntil(() => isChosen(answers), 3000));
+});
+
+Deno.test("a member behind a slow link gets each large value once, although the majority is fast", () => {
+  const cluster = new SlowCluster();
+  const downlink = new Bandwidth(625);
+  let queuedMs: number | null = 0;
+  cluster.isLost = (_from, to, message) =>
+    (queuedMs = to === "C" ? downlink.delayMs("peers", to, message, cluster.nowMs) : 0) === null;
+  cluster.delayMs = () => queuedMs! + 1;
+  for (const value of ["a", "b", "c"].map((letter) => letter.repeat(MB / 4))) {
+    write(cluster, "A", value);
+    for (let count = 0; count < 6; count++) {
+      cluster.propose("A", "small");
+      cluster.run(100);
+    }
+    assert(valuesOf(cluster)[2] === value);
+  }
+  assert(downlink.sent.get("peers to C")! < MB);
+});
+
+Deno.test("on a fast link, the largest value travels whole in its accept, and once although saves are slow", () => {
+  const cluster = new SlowCluster();
+  cluster.links.bytesPerMs = 1e6;
+  const first = write(cluster, "A", "a".repeat(MB));
+  assert(cluster.runUntil(() => isChosen(first), 100));
+  cluster.run(100);
+  const chunks: string[] = [];
+  lose(cluster, (_from, to, message) => {
+    if (message.type === "chunk" && message.text !== "") chunks.push(`${message.kind} to ${to}`);
+    return false;
+  });
+  cluster.saveMs = 200;
+  const second = write(cluster, "A", "b".repeat(1.9 * MB));
+  assert(cluster.runUntil(() => isChosen(second), 2000));
+  assertEquals(chunks, ["proposal to B", "proposal to C"]);
 });

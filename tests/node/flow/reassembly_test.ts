@@ -1,7 +1,5 @@
 import { Reassembly } from "../../../src/node/flow/reassembly.ts";
 import { Random } from "../../../src/machine/define/random.ts";
-import type { PeerMessage } from "../../../src/protocol/messages.ts";
-import { toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { sampledTest } from "../../permissions.ts";
 import { isChosen, SlowCluster } from "../../support/slow_cluster.ts";
@@ -28,29 +26,28 @@ Deno.test("incomplete streams are dropped by number, size and age", () => {
   }
 });
 
-sampledTest("a node survives damaged content in abridged messages and chunks", (scale) => {
+sampledTest("a node survives damaged content and references in chunks", (scale) => {
   const cluster = new SlowCluster();
-  const samples: unknown[] = [];
+  const samples: string[] = [];
   const { isLost } = cluster;
   cluster.isLost = (from, to, message) => {
-    const abridged = message.type === "abridged" ? message.content as PeerMessage : undefined;
-    if (abridged !== undefined) samples.push(abridged);
-    return (to === "C" && abridged?.type === "accept") || isLost(from, to, message);
+    const hasReference = message.type === "chunk" && message.text.includes("\v");
+    if (hasReference) samples.push(message.text);
+    return (to === "C" && hasReference && message.kind === "proposal") || isLost(from, to, message);
   };
   cluster.propose("A", "x".repeat(900_000), { key: "k" });
   cluster.run(6000);
   cluster.isLost = isLost;
-  assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "slice", "snapshot"]));
+  const types = samples.map((sample) => /"type":"(\w+)"/.exec(sample)![1]);
+  assertEquals(new Set(types), new Set(["accept", "slice"]));
   const random = new Random(1);
-  const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
+  const odd = ["null", "-1", '""', "[]", "[[]]", '["x",1e9]', "{}", '{"toString":1}', "\v", '\v["x",0]\v'];
   for (let round = 0; round < scale(200, 1500); round++) {
-    const damaged = JSON.stringify(
-      random.pick(samples),
-      (_key, value) => random.chance(0.07) ? structuredClone(random.pick(odd)) : value,
-    );
-    const text = toStreamText(JSON.parse(damaged)).slice(random.pick([0, 0, 1]));
-    const whole = { ...chunk(`${round}`, text.length, 0, text), kind: random.pick(["message", "update"] as const) };
-    cluster.send("A", "C", random.pick<PeerMessage>([{ type: "abridged", content: JSON.parse(damaged) }, whole]));
+    const text = random.pick(samples)
+      .replace(/(?<=[:,[])(\d+|"[^"]*")(?=[,\]}])/g, (value) => random.chance(0.07) ? random.pick(odd) : value)
+      .slice(random.pick([0, 0, 1]));
+    const kind = random.pick(["message", "update"] as const);
+    cluster.send("A", "C", { ...chunk(`${round}`, text.length, 0, text), kind });
     cluster.run(2);
   }
   const answers = cluster.propose("C", "y".repeat(100_000));
