@@ -9,8 +9,9 @@
 // - Late, from 1: only probes are sent.
 // - TCP blocked, from `TCP_TIMEOUTS`: the link changes to UDP. It stays there, even when it is healthy again, until
 //   something that was sent over TCP is acknowledged.
-// - Silent, above `TCP_TIMEOUTS`: UDP has failed too, so proposals stop waiting for this peer.
-// - Down, from `DOWN_TIMEOUTS`: each timeout drops all streams.
+// - Silent, above `TCP_TIMEOUTS`: UDP has failed too, so proposals stop waiting for this peer, and each timeout drops
+//   all streams.
+// - Down, from `DOWN_TIMEOUTS`: whatever fits in a datagram is sent as it is.
 //
 // A range of a stream moves from `unsent` to `#flights`, and back if it is lost.
 //
@@ -258,7 +259,7 @@ export class Link {
     this.#waitsSinceMs = nowMs;
     if (++this.#timeouts >= TCP_TIMEOUTS) this.giveUpTcp();
     this.#probe(this.#usesTcp);
-    if (this.#timeouts < DOWN_TIMEOUTS) return;
+    if (!this.isSilent) return;
     // Paxos tolerates lost messages, and these would be stale by now.
     this.streams = [];
     this.#flights = [];

@@ -273,6 +273,23 @@ Deno.test("a member behind a slow link gets each large value once, although the 
   assert(downlink.sent.get("peers to C")! < MB);
 });
 
+Deno.test("a node that returns gets the large values that it has missed only from its donor", () => {
+  const cluster = new SlowCluster();
+  cluster.links.bytesPerMs = 1e6;
+  cluster.crash("C");
+  for (const key of "abcd") {
+    const answers = write(cluster, "A", key.repeat(MB / 4), key);
+    assert(cluster.runUntil(() => isChosen(answers)));
+  }
+  cluster.run(1500);
+  cluster.links.bytesPerMs = 1250;
+  cluster.links.sent.clear();
+  cluster.start("C");
+  cluster.run(3000);
+  assertEquals(cluster.node("C").instanceNumber, cluster.node("A").instanceNumber);
+  assert(cluster.links.sent.get("A to C")! + cluster.links.sent.get("B to C")! < 1.3 * MB);
+});
+
 Deno.test("on a fast link, the largest value travels whole in its accept, and once although saves are slow", () => {
   const cluster = new SlowCluster();
   cluster.links.bytesPerMs = 1e6;
