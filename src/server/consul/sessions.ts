@@ -2,6 +2,7 @@
 import type { KeyLease } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseDuration, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "../http/responses.ts";
+import { hasCopy } from "../http/node_view.ts";
 import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
 import { MAX_LIST_BYTES, take } from "../../store/rows/listing.ts";
@@ -85,10 +86,15 @@ function listingAction(filterOf: (argument: string) => Omit<Filter, "viewer">): 
 }
 
 async function renew(access: Access, lease: string): Promise<HttpResponse> {
-  const read = readSessions(access.cluster(), { lease, viewer: access.viewer() });
+  const options = access.cluster();
+  const filter = { lease, viewer: access.viewer() };
   const renewed = await commit(access, [{ op: "renew", lease }]);
-  const body = renewed.outcome === "chosen" ? (await read())!.body : "[]";
-  if (body === "[]") return text(404, `Session id '${lease}' not found`);
+  const missing = () => text(404, `Session id '${lease}' not found`);
+  if (renewed.outcome !== "chosen") return missing();
+  // A node that has applied the renewal is recent enough, which saves a round trip to its peers.
+  const isCurrent = hasCopy(options.node) && options.node.instanceNumber > renewed.instanceNumber;
+  const { body } = (await (isCurrent ? readLocalSessions : readSessions)(options, filter)())!;
+  if (body === "[]") return missing();
   return text(200, body, { "content-type": "application/json" });
 }
 
