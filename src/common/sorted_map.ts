@@ -167,9 +167,18 @@ export class SortedMap<Item> {
     for (let at = this.#leaf; at < sizes.length; at |= at + 1) sizes[at]! += change;
   }
 
-  toArray(): Item[] {
+  /** Returns the items whose keys have a prefix. It copies whole leaves, and reads only a few of their keys. */
+  toArray(prefix: string = ""): Item[] {
+    this.#find(prefix);
     const all: Item[] = [];
-    for (const { items } of this.#leaves) all.push(...items);
+    let start = this.#isPresent ? this.#count - 1 : this.#count;
+    for (let leaf = this.#leaf; leaf < this.#leaves.length; leaf++, start = 0) {
+      const { keys, items } = this.#leaves[leaf]!;
+      let end = keys.length;
+      while (end > start && !keys[end - 1]!.startsWith(prefix)) end--;
+      all.push(...items.slice(start, end));
+      if (end < keys.length) break;
+    }
     return all;
   }
 

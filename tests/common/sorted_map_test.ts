@@ -37,6 +37,9 @@ longTest("a sorted map agrees with a Map while it grows over many leaves and shr
     assertEquals(map.sum, model.values().reduce((sum, item) => sum + hashOf(item) | 0, 0));
     const from = drawKey(random);
     assertEquals([...map.from(from)], keys.filter((key) => compareKeys(key, from) >= 0).map((key) => model.get(key)));
+    for (const prefix of [...UNITS, from]) {
+      assertEquals(map.toArray(prefix), keys.filter((key) => key.startsWith(prefix)).map((key) => model.get(key)));
+    }
     assert(setRate === 0 ? model.size === 0 : model.size > 2000);
   }
 });

@@ -3,7 +3,7 @@ import { ignoreErrors } from "../../system/platform/errors.ts";
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import type { Row } from "../../store/steps.ts";
 import type { KvEntry } from "./types.ts";
-import { attributesOf, keyValueOf } from "../../store/rows/row.ts";
+import { attributesOf, hasAttributes, keyValueOf } from "../../store/rows/row.ts";
 
 /** Allows for the key and the other fields of the update. */
 const MAX_TEXT_BYTES = MAX_UPDATE_BYTES - 10_000;
@@ -38,6 +38,10 @@ export function entryOf(row: Row): KvEntry {
 /** Like `entryOf`, with another function that encodes text as UTF-8. */
 export function entryWith(row: Row, encode: (text: string) => Uint8Array): KvEntry {
   const { key, value, revision, createRevision, instanceNumber } = keyValueOf(row);
+  // Most rows have no attributes, and copying none takes longer than all the rest.
+  if (!hasAttributes(row)) {
+    return { key, revision, createRevision, instanceNumber, text: value, bytes: encode(value) as KvEntry["bytes"] };
+  }
   const { binary, ...attributes } = attributesOf(row);
   const bytes = binary ? Uint8Array.fromBase64(value) : encode(value) as Uint8Array<ArrayBuffer>;
   return { key, revision, createRevision, instanceNumber, ...attributes, text: binary ? null : value, bytes };

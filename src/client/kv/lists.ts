@@ -4,7 +4,7 @@ import type { ClientResponse, LeasesResult, ListedResult } from "../../protocol/
 import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import type { KeyChange } from "../../store/rows/changes.ts";
 import { compareKeys } from "../../common/key_order.ts";
-import { folderOf, MAX_LIST_BYTES, type Selection } from "../../store/rows/listing.ts";
+import { folderOf, isWithin, MAX_LIST_BYTES, type Selection } from "../../store/rows/listing.ts";
 import { withValue } from "../../store/rows/row.ts";
 import { revisionAt, revisionOf, type Row } from "../../store/steps.ts";
 import { refusedRead, type Verdict } from "../transport/answers.ts";
@@ -154,8 +154,7 @@ export class Lists {
         const [name, value] = change;
         revision = Math.max(revision, revisionOf(change));
         const isRead = compareKeys(name, end) <= 0 && (after === undefined || compareKeys(name, after) > 0);
-        const isSelected = within?.some(([part, prefix]) => prefix ? name.startsWith(part) : name === part) ?? true;
-        if (isRead && isSelected) latest.set(name, value === null ? null : change as Row);
+        if (isRead && isWithin(name, within)) latest.set(name, value === null ? null : change as Row);
       }
     }
   }

@@ -2,16 +2,16 @@
 import type { KvEntry, KvListing } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
-import { jsonElements, withBytes, WITHOUT_BYTES } from "../http/slices.ts";
+import { jsonElements } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../../store/limits.ts";
 import { folderOf, MAX_PARTS } from "../../store/rows/listing.ts";
-import { MAX_LIMIT } from "../../client/kv/lists.ts";
 import { deleteAtomically } from "../../client/kv/prefix_deletion.ts";
 import type { Step } from "../../store/steps.ts";
 import { execute, selectionOf } from "./operations.ts";
 import { cleanPath, readEither, redirectTo } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
+import { readSnapshot } from "./snapshots.ts";
 import { type Read, readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 import { steps } from "../../protocol/wire/store_shapes.ts";
@@ -108,17 +108,14 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   const page = { ...(keysOnly && { separator }), ...within };
   return (wait, local) => {
     const stream = () => {
-      const source = local && { local, node: options.name };
-      const show = createShow();
-      // The limit skips the single request, which has just failed. `show` applies the separator.
-      const all = { ...within, ...source, ...WITHOUT_BYTES, keysOnly, limit: MAX_LIMIT };
       async function* snapshot() {
-        yield await options.client.kv.list(common, { ...all, timeoutMs: TIMEOUT_MS, timesEachRequest: true });
+        yield await readSnapshot(options, { key: common, ...within, keysOnly, local });
       }
+      // `show` applies the separator.
       return streamList(access, {
         pages: snapshot(),
-        itemsOf: ({ entries }) => entries,
-        show: (entries) => show(entries.map(withBytes)),
+        itemsOf: ({ items }) => items,
+        show: createShow(),
         indexOf: ({ resumeRevision }) => resumeRevision,
       });
     };

@@ -13,9 +13,15 @@ const IDLE_MS = 60_000;
 
 const encoder = new TextEncoder();
 
+/** An array, or a list that decodes its items on demand. A slice of that may leave items out. */
+export interface Items<Item> {
+  readonly length: number;
+  slice(start: number, end: number): Item[];
+}
+
 export interface Source<Page, Item> {
   readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
-  readonly itemsOf: (page: Page) => readonly Item[];
+  readonly itemsOf: (page: Page) => Items<Item>;
   /** Converts consecutive items to elements of the array. By default, they are sent as they are. */
   readonly show?: (items: Item[]) => unknown[];
   /**

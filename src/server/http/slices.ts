@@ -45,6 +45,10 @@ const NO_BYTES = new Uint8Array();
 /** Like `IN_SLICES`, but text has no bytes. A list that stays in memory while it is sent gets them from `withBytes`. */
 export const WITHOUT_BYTES: Required<Decoding> = decodingWith(() => NO_BYTES);
 
+export function entriesWithBytes(rows: readonly Row[]): KvEntry[] {
+  return rows.map((row) => entryWith(row, encodeText));
+}
+
 export function withBytes(entry: KvEntry): KvEntry {
   return entry.text === null ? entry : { ...entry, bytes: encodeText(entry.text) as KvEntry["bytes"] };
 }

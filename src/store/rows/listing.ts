@@ -57,6 +57,11 @@ export function folderOf(key: string, prefix: string, separator = ""): string | 
   return at < 0 ? null : key.slice(0, at + separator.length);
 }
 
+/** Returns whether `within` selects a key. */
+export function isWithin(key: string, within: Selection["within"]): boolean {
+  return within?.some(([part, prefix]) => prefix ? key.startsWith(part) : key === part) ?? true;
+}
+
 /** The UTF-16 unit that sorts last. */
 const LAST_UNIT = "\udfff";
 

@@ -80,6 +80,11 @@ export class Table<Item> {
     }
   }
 
+  /** Like `withPrefix`, but later writes do not show. */
+  copyWithPrefix(prefix: string): Item[] {
+    return this.#items.toArray(prefix);
+  }
+
   /** Returns how many keys are at or before this one, without visiting them. */
   rank(key: string): number {
     return this.#items.rank(key);

@@ -1,8 +1,11 @@
 // A store that is too large for one answer, through the library, the command line and both HTTP APIs.
 import type { KvStep } from "../../../src/client/client.ts";
+import { readSnapshot } from "../../../src/server/consul/snapshots.ts";
 import { streamList } from "../../../src/server/consul/streams.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
 import { jsonElements, SLICE_ITEMS, TURN_MS } from "../../../src/server/http/slices.ts";
+import { RESTORES_KEY } from "../../../src/store/limits.ts";
+import { Store } from "../../../src/store/store.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
@@ -148,6 +151,27 @@ systemTest("a list of several pages is a snapshot under steady writes, on every 
     isWriting = false;
     await writing;
   }
+});
+
+systemTest("a long list comes from the node's own store only if that is recent, intact and open", async () => {
+  const { http, kv, write } = await start();
+  await using _ = http;
+  await write([{ op: "set", key: "s/a", value: "cluster" }]);
+  const store = new Store();
+  store.write("s/a", "own", 1);
+  store.write(RESTORES_KEY, "[]", 1);
+  const read = async (instanceNumber: number, stateChecksums: object = {}) => {
+    const node = { instanceNumber, state: { clusterId: "id", store }, replication: { stateChecksums } };
+    const found = await readSnapshot({ client: { kv }, node } as never, { key: "", keysOnly: false, local: false });
+    assert(found.outcome === "value");
+    store.write("s/a", "later", 2);
+    return found.items.slice(0, 9).map(({ bytes }) => new TextDecoder().decode(bytes));
+  };
+  assertEquals(await read(1000), ["own"]);
+  assertEquals(await read(0), ["cluster"]);
+  assertEquals(await read(1000, { outvotedAt: 5 }), ["cluster"]);
+  store.write(RESTORES_KEY, '[["s/","restore"]]', 3);
+  assertEquals(await read(1000), ["cluster"]);
 });
 
 Deno.test("a streamed list is aborted if a page fails, and frees its slot for the next list", async () => {
