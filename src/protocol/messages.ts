@@ -187,6 +187,8 @@ export interface FetchMessage extends Positioned<"fetch"> {
   readonly cursor: Cursor | null;
   /** The value that the final snapshot must have as its `answers`. */
   readonly answers: string | null;
+  /** As in a heartbeat, which may arrive later. */
+  readonly takesChunks?: boolean;
 }
 
 /**

@@ -44,9 +44,8 @@ export interface FlowHost {
 
 /** Keeps large messages from holding up small ones. It stands between a node and the network. */
 export class FlowControl implements Links {
+  /** The peers that have shown that their host has flow control. The others get every message as it is. */
   readonly #links = new Map<string, Link>();
-  /** The peers whose heartbeats show that their host has no flow control. They get every message as it is. */
-  readonly #plainPeers = new Map<string, true>();
   readonly #reassembly = new Reassembly();
   readonly #ahead: SentAhead;
   /** The latest message that refers to an update which has not arrived. */
@@ -62,12 +61,17 @@ export class FlowControl implements Links {
 
   // The `Links` interface, which the node queries.
 
+  get coversAllPeers(): boolean {
+    const { peers, membership: { heartbeats } } = this.node;
+    return peers.every((name) => this.#links.has(name) || heartbeats.of(name) === null);
+  }
+
   get entryBytes(): number | null {
-    const { peers, quorumSize, membership: { heartbeats } } = this.node;
-    if (peers.some((name) => this.#plainPeers.has(name) && heartbeats.of(name) !== null)) return null;
+    if (!this.coversAllPeers) return null;
     const windows = this.#peerLinks.map((link) => link.isSilent ? 0 : link.windowUnits).sort((a, b) => b - a);
     // This node is part of the quorum, so the slowest peer that it needs has the index `quorumSize - 2`.
-    return quorumSize === 1 ? null : Math.max(ENTRY_SHARE * (windows[quorumSize - 2] ?? 0), SMALL_BYTES);
+    const window = windows[this.node.quorumSize - 2];
+    return window === undefined ? null : Math.max(ENTRY_SHARE * window, SMALL_BYTES);
   }
 
   get roundTripMs(): number {
@@ -100,7 +104,7 @@ export class FlowControl implements Links {
   /** A peer without flow control gets the update in the accept. */
   #isAtQuorum({ holders, isReferenced }: LargeUpdate): boolean {
     const { name: self, state: { members }, membership: { heartbeats } } = this.node;
-    const has = (name: string) => this.#plainPeers.has(name) ? heartbeats.of(name) !== null : holders.has(name);
+    const has = (name: string) => this.#links.has(name) ? holders.has(name) : heartbeats.of(name) !== null;
     return isReferenced || members.hasQuorum((name) => name === self || has(name));
   }
 
@@ -119,16 +123,16 @@ export class FlowControl implements Links {
   }
 
   get #peerLinks(): Link[] {
-    return this.node.peers.filter((name) => !this.#plainPeers.has(name)).map((name) => this.#linkTo(name));
+    return this.node.peers.flatMap((name) => this.#links.get(name) ?? []);
   }
 
   // Sending.
 
   send(to: string, message: PeerMessage): void {
-    if (message.type === "hello") message = { ...message, takesChunks: true };
+    if (message.type === "hello" || message.type === "fetch") message = { ...message, takesChunks: true };
+    const link = this.#links.get(to);
     const bytes = this.host.sizeOf(message);
-    if (bytes <= PACKET_BYTES || this.#plainPeers.has(to)) return this.host.send(to, message);
-    const link = this.#linkTo(to);
+    if (link === undefined || bytes <= PACKET_BYTES) return this.host.send(to, message);
     const [kind, key] = classify(message);
     if (link.takesAsItIs(message.type, key, bytes)) return this.host.send(to, message);
     this.host.report("sent", to, message);
@@ -143,9 +147,8 @@ export class FlowControl implements Links {
   }
 
   #sendAhead(peer: string, { id, text, holders }: LargeUpdate): void {
-    if (this.#plainPeers.has(peer) || holders.has(peer)) return;
-    const link = this.#linkTo(peer);
-    if (!link.has(id)) link.add({ id, key: id, kind: "update", text });
+    const link = this.#links.get(peer);
+    if (link !== undefined && !holders.has(peer) && !link.has(id)) link.add({ id, key: id, kind: "update", text });
   }
 
   /** These messages bypass the `Outbox`, which would add the cluster ID. */
@@ -154,9 +157,9 @@ export class FlowControl implements Links {
     return clusterId === undefined ? message : { ...message, clusterId };
   }
 
-  #linkTo(peer: string): Link {
+  #connect(peer: string): void {
     const { env } = this.node;
-    const link = this.#links.get(peer) ?? this.createLink({
+    const link = this.createLink({
       links: this.#links,
       now: () => env.now(),
       sizeOf: (chunk) => this.host.sizeOf(this.#stamp(chunk)),
@@ -165,8 +168,7 @@ export class FlowControl implements Links {
         this.host.send(peer, this.#stamp(chunk));
       },
     });
-    if (!this.#links.has(peer)) setBounded(this.#links, peer, link);
-    return link;
+    setBounded(this.#links, peer, link);
   }
 
   protected createLink(host: LinkHost): Link {
@@ -177,6 +179,10 @@ export class FlowControl implements Links {
 
   /** Returns the input for the node, if there is one. */
   receive(from: string, message: PeerMessage): Input | null {
+    if (message.type === "hello" || message.type === "fetch") {
+      if (!message.takesChunks) this.#links.delete(from);
+      else if (!this.#links.has(from)) this.#connect(from);
+    }
     switch (message.type) {
       case "chunk":
         return this.#receiveChunk(from, message);
@@ -194,10 +200,8 @@ export class FlowControl implements Links {
         const nowMs = this.node.env.now();
         this.#reassembly.expire(nowMs);
         this.#ahead.expire();
-        setBounded(this.#plainPeers, from, message.takesChunks ? null : true);
         // Add a millisecond, because the timestamps are rounded.
-        if (message.takesChunks) this.#linkTo(from).heardHeartbeat(nowMs - (message.hello.echoMs ?? Infinity) + 1);
-        else this.#links.delete(from);
+        this.#links.get(from)?.heardHeartbeat(nowMs - (message.hello.echoMs ?? Infinity) + 1);
       }
     }
     return { kind: "message", from, message };

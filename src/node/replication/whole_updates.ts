@@ -1,5 +1,5 @@
-// Without flow control, as on a custom host, a large update travels in the accept.
-// Timeouts allow for that.
+// Without flow control, as on a custom host, nothing holds back the repetitions of a large accept. So timeouts allow
+// for its size.
 import { MAX_ENTRY_BYTES, USUAL_BYTES_PER_MS } from "../../store/limits.ts";
 import type { Context } from "../context.ts";
 import type { Entry } from "../../store/entry.ts";
@@ -23,12 +23,16 @@ export function longestDelayMs(node: Context): number {
   return wholeUpdateBytes(node) / SLOWEST_BYTES_PER_MS;
 }
 
-/** Returns the size of the update that the current instance is about, if it is large and travels whole; otherwise 0. */
+/**
+ * Returns the size of the update that the current instance is about, if it is large and the node has no flow control;
+ * otherwise 0.
+ */
 function wholeUpdateBytes(node: Context): number {
   const { paxos, replication: { proposals } } = node;
+  if (node.links?.coversAllPeers) return 0;
   const entry = paxos.proposer.accept?.value ?? paxos.acceptor.acceptedValue;
   const bytes = entry === null ? proposals.nextBytes : bytesOf(entry);
-  return bytes > MAX_ENTRY_BYTES && !node.links?.entryBytes ? bytes : 0;
+  return bytes > MAX_ENTRY_BYTES ? bytes : 0;
 }
 
 function bytesOf(entry: Entry): number {

@@ -135,7 +135,9 @@ export const peerMessage: Shape<PeerMessage> = unionOf<PeerMessage, "type", "clu
   }],
   slow_run: [{ ...instance, run: openRecord({ ...instance, now: whole(), operations }) }],
   overlong: [{ ...instance, overlong: openRecord({ id: text(), name: text(), text: text() }) }],
-  fetch: [{ ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }],
+  fetch: [{ ...instance, of: name, since: orNull(whole()), cursor: orNull(cursor), answers: orNull(name) }, {
+    takesChunks: flag,
+  }],
   slice: [{ ...instance, slice, size: digest }],
   snapshot: [{ ...instance, snapshot: wholeOrSummary, lease: leaseView, answers: orNull(name) }, {
     hasVote: flag,
