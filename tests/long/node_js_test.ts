@@ -138,6 +138,27 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
   for (const file of ["process.mjs", "process.cjs"]) assertEquals(await project.run(`node ${file}`), "done");
 }, { needs });
 
+systemTest("a lone embedded caller's queries need no request, although client and server are two bundles", async () => {
+  await using project = await Project.create();
+  project.write(
+    "direct.mjs",
+    `import { collection, machine } from "@paxos/client/machine";
+    import { runNode } from "@paxos/client/server";
+    const Echo = machine({ name: "echo", collections: { items: collection() }, commands: { touch() {} }, queries: { echo: (_, x) => x } });
+    const node = await runNode({ temporary: true, machine: Echo });
+    const echo = node.client.connect(Echo);
+    await echo.do("touch");
+    const router = node.client[Symbol.for("paxos.router")];
+    const ask = router.ask.bind(router);
+    let requests = 0;
+    router.ask = (nodes, question, ...rest) => (requests += question.operation === "get", ask(nodes, question, ...rest));
+    const answers = [await echo.ask("echo", 1), await echo.ask("echo", 2, { atLeast: echo.token })];
+    console.log(answers.join(), requests);
+    await node.stop();`,
+  );
+  assertEquals(await project.run("node direct.mjs"), "1,2 0");
+}, { needs });
+
 systemTest("a cluster of both runtimes upgrades a machine that they print differently", async () => {
   await using project = await Project.create();
   // Deno drops the parentheses together with the type, and Node.js keeps them.
