@@ -1,7 +1,7 @@
 // A message travels whole if its link can carry it in about a round trip, as a fast link can any message. On a slow
 // link, a larger one would delay the votes and lease renewals behind it until they time out, and their retransmissions
 // would add to the queue. It then travels in chunks, which a `Link` paces and `Reassembly` joins. Entries shrink to
-// what the links carry, and a single update that exceeds that is `SentAhead` of its proposal.
+// what the links carry, and a single update that exceeds that, or the largest batch, is `SentAhead` of its proposal.
 //
 // The node sees only whole messages, which are validated like those from the network. Otherwise they are only delayed,
 // reordered or dropped, which Paxos tolerates. So none of this state is saved.

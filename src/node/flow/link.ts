@@ -24,7 +24,7 @@
 //
 // Source: RFC 9002, section 6.
 import type { Ack, Chunk, StreamKind } from "../../protocol/chunks.ts";
-import { MAX_DATAGRAM_BYTES } from "../../store/limits.ts";
+import { MAX_DATAGRAM_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../store/limits.ts";
 import { SLOWEST_BYTES_PER_MS } from "../replication/whole_updates.ts";
 import { Window } from "./window.ts";
 
@@ -157,9 +157,12 @@ export class Link {
     return this.streams.some((stream) => stream.key === key) || (key === delivered && this.host.now() < untilMs);
   }
 
-  /** Returns whether a text of this length would hold nothing up, because it fits the window or will be dropped. */
-  carries(units: number): boolean {
-    return units <= this.windowUnits || this.isSilent;
+  /**
+   * Returns whether an update of this size would hold nothing up in an accept. The window does not foresee a link that
+   * slows down or a new firewall, so a second limit keeps the pause short then.
+   */
+  carries(bytes: number): boolean {
+    return bytes <= Math.min(this.windowUnits, MAX_GROWN_ENTRY_BYTES) || this.isSilent;
   }
 
   /** Returns whether a message needs no stream. A repetition does, because the first copy may have met a firewall. */
@@ -307,7 +310,8 @@ export class Link {
 
   #nextChunk({ id, kind, text }: Stream, offset: number, end: number): Chunk {
     const sentAtMs = Math.floor(this.host.now());
-    const tcp = this.#usesTcp;
+    // A message with references is short, and must not wait until the link has found TCP blocked.
+    const tcp = this.#usesTcp && text.length > PACKET_UNITS;
     const isWhole = tcp && text.length <= this.windowUnits;
     for (let units = Math.min(isWhole ? Infinity : this.#chunkUnits, end - offset);;) {
       // UTF-8 cannot encode half of a surrogate pair.

@@ -88,6 +88,15 @@ Deno.test("a value of any size is chosen after TCP was blocked, also with a node
   }
 });
 
+Deno.test("with TCP blocked, large writes through two nodes hold up no small write", () => {
+  const cluster = new SlowCluster();
+  cluster.links.blocksTcp = true;
+  cluster.links.bytesPerMs = 1250;
+  const writes = [..."AB"].map((at) => write(cluster, at, at.repeat(600_000), at));
+  const { slowestMs } = cluster.writeUntil(() => writes.every(isChosen));
+  assert(slowestMs < 300, `${slowestMs} ms`);
+});
+
 Deno.test("a peer that misses the accept of an update that it has does not fetch the value again", () => {
   const cluster = new SlowCluster();
   const stop = lose(cluster, (_from, to, message) => to === "C" && isProposal(message));
@@ -290,7 +299,21 @@ Deno.test("a node that returns gets the large values that it has missed only fro
   assert(cluster.links.sent.get("A to C")! + cluster.links.sent.get("B to C")! < 1.3 * MB);
 });
 
-Deno.test("on a fast link, the largest value travels whole in its accept, and once although saves are slow", () => {
+Deno.test("small writes pause only briefly if a busy link suddenly slows down and blocks TCP", () => {
+  for (const bytes of [290_000, MB]) {
+    const cluster = new SlowCluster();
+    cluster.links.bytesPerMs = 1e6;
+    const first = write(cluster);
+    cluster.runUntil(() => isChosen(first));
+    cluster.links.blocksTcp = true;
+    cluster.links.bytesPerMs = 1250;
+    const second = write(cluster, "A", "y".repeat(bytes));
+    const { slowestMs } = cluster.writeUntil(() => isChosen(second));
+    assert(slowestMs < 2000, `${slowestMs} ms behind ${bytes} bytes`);
+  }
+});
+
+Deno.test("on a fast link, a large value travels whole in its accept, and once although saves are slow", () => {
   const cluster = new SlowCluster();
   cluster.links.bytesPerMs = 1e6;
   const first = write(cluster, "A", "a".repeat(MB));
@@ -302,7 +325,7 @@ Deno.test("on a fast link, the largest value travels whole in its accept, and on
     return false;
   });
   cluster.saveMs = 200;
-  const second = write(cluster, "A", "b".repeat(1.9 * MB));
+  const second = write(cluster, "A", "b".repeat(MB / 4));
   assert(cluster.runUntil(() => isChosen(second), 2000));
   assertEquals(chunks, ["proposal to B", "proposal to C"]);
 });
