@@ -6,7 +6,7 @@ import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
 import { MAX_GROWN_ENTRY_BYTES } from "../../src/store/limits.ts";
 import type { Step } from "../../src/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { longTest } from "../permissions.ts";
+import { longTest, repeatedTest } from "../permissions.ts";
 import { MachineCluster, NAMES, START_MS } from "./machine_cluster.ts";
 import { till, TTL_MS } from "./till.ts";
 
@@ -130,4 +130,26 @@ longTest("expiry keeps up with clients that fill the largest entries with new id
   const stored = count(cluster, IDEMPOTENCY_PREFIX);
   const recent = keys - keysBySecond.at(-2)!;
   assert(stored > 0 && stored <= recent, `${stored} answers are stored, and ${recent} keys are recent`);
+});
+
+repeatedTest("with default settings, a token sustains 100 commands with a key per second beyond their lifetime", () => {
+  const cluster = new MachineCluster(till({ commands: { n() {} } }));
+  const openedAt = cluster.node("A").instanceNumber;
+  const periodMs = 500;
+  const rounds = 80 * 60_000 / periodMs;
+  for (let round = 1; round <= rounds; round++) {
+    const batch = Array.from({ length: 50 }, (_, n) => ['["n"]', `${n}-${round}`.padEnd(36, "-")] as const);
+    const update = { value: batchCommand("b"), batch, session: [openedAt, "s", round] as const };
+    const answers = cluster.request("A", {
+      operation: "propose",
+      requestId: `+${round}`,
+      update,
+      token: "shop",
+      timeoutMs: 5000,
+    });
+    cluster.run(periodMs);
+    assertEquals(Object(answers.at(-1)).text, JSON.stringify(batch.map(() => null)), `round ${round}`);
+  }
+  const minutes = count(cluster, IDEMPOTENCY_PREFIX) / (100 * 60);
+  assert(minutes >= 60 && minutes <= 75, `the answers of ${minutes} minutes are stored`);
 });
