@@ -8,7 +8,8 @@ interface Leaf<Item> {
   items: Item[];
   /**
    * For each key, its `headOf` plus the unsigned hash of its item. A search compares these numbers, because reading a
-   * key is usually a cache miss. Sharing a number with the hash costs no memory.
+   * key is usually a cache miss. Sharing a number with the hash costs no memory, so a map without hashes
+   * has no marks.
    */
   marks: number[];
   /** The length of the prefix that all keys between the leaf's bounds have. */
@@ -94,6 +95,7 @@ export class SortedMap<Item> {
       // The old item's copy of the key would otherwise stay in memory.
       keys[this.#count - 1] = key;
       items[this.#count - 1] = item;
+      if (this.hashOf === undefined) return;
       const oldHash = marks[this.#count - 1]! >>> 0;
       this.#sum = this.#sum - oldHash | 0;
       marks[this.#count - 1]! += hash - oldHash;
@@ -103,11 +105,11 @@ export class SortedMap<Item> {
     if (this.#count === keys.length) {
       keys.push(key);
       items.push(item);
-      marks.push(mark);
+      if (this.hashOf) marks.push(mark);
     } else {
       keys.splice(this.#count, 0, key);
       items.splice(this.#count, 0, item);
-      marks.splice(this.#count, 0, mark);
+      if (this.hashOf) marks.splice(this.#count, 0, mark);
     }
     this.#count++;
     this.#isPresent = true;
@@ -121,7 +123,7 @@ export class SortedMap<Item> {
     this.#isPresent = false;
     keys.splice(--this.#count, 1);
     items.splice(this.#count, 1);
-    this.#sum = this.#sum - (marks.splice(this.#count, 1)[0]! >>> 0) | 0;
+    if (this.hashOf) this.#sum = this.#sum - (marks.splice(this.#count, 1)[0]! >>> 0) | 0;
     this.#resize(-1);
     if (keys.length > 0 || this.#leaf === 0) return;
     this.#leaves.splice(this.#leaf, 1);
@@ -198,6 +200,11 @@ export class SortedMap<Item> {
 
   #searchLeaf(key: string, isPlain: boolean): void {
     const { keys, marks, shared } = this.#leaves[this.#leaf]!;
+    if (this.hashOf === undefined) {
+      this.#count = countUpTo(keys, key, isPlain);
+      this.#isPresent = this.#count > 0 && keys[this.#count - 1] === key;
+      return;
+    }
     const head = headOf(key, shared);
     let low = 0;
     for (let high = marks.length; low < high;) {
@@ -213,14 +220,16 @@ export class SortedMap<Item> {
 
   /** Bulk work adds or replaces keys in order. Returns whether this one comes right after that of the last search. */
   #stepTo(key: string): boolean {
+    // Unlike the next key, the bound is probably in the CPU's cache.
+    const bound = this.#bounds[this.#leaf + 1];
+    if (bound !== undefined && key >= bound) return false;
     const next = this.#leaves[this.#leaf]!.keys[this.#count];
     this.#isPresent = key === next;
     if (this.#isPresent) {
       this.#count++;
       return true;
     }
-    const end = next ?? this.#bounds[this.#leaf + 1];
-    return end === undefined || key < end;
+    return next === undefined || key < next;
   }
 
   /** Both halves are copies, which have no spare capacity. */
@@ -244,7 +253,7 @@ export class SortedMap<Item> {
     const shared = sharedLength(this.#bounds[index]!, this.#bounds[index + 1] ?? "");
     if (shared === leaf.shared) return;
     leaf.shared = shared;
-    leaf.keys.forEach((key, at) => leaf.marks[at] = headOf(key, shared) + (leaf.marks[at]! >>> 0));
+    leaf.marks.forEach((mark, at, marks) => marks[at] = headOf(leaf.keys[at]!, shared) + (mark >>> 0));
   }
 }
 
