@@ -303,5 +303,5 @@ export class Store {
  * collection. For a million keys, that takes about 100 ms.
  */
 function unhashedCopy(key: string): string {
-  return [key.slice(0, 1), key.slice(1)].join("");
+  return JSON.parse(JSON.stringify(key));
 }
