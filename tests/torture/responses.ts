@@ -24,10 +24,11 @@ export function observeResponses(
 }
 
 /** Reports each later answer that the client's own node gives to a batch of queries without a request. */
-export function observeDirectReads({ exchange, tracker }: Router, report: (response: ValueResult) => void): void {
+export function observeDirectReads({ tracker }: Router, report: (response: ValueResult) => void): void {
   const accepts = tracker.accepts.bind(tracker);
   tracker.accepts = (response) => {
-    if (response.result === "value" && !exchange.pending.has(response.requestId)) report(response);
+    // Only the IDs of direct reads have a space.
+    if (response.result === "value" && response.requestId.includes(" ")) report(response);
     return accepts(response);
   };
 }
