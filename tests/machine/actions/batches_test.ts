@@ -38,6 +38,7 @@ const Jobs = machine({
     draw: ({ log }, _: void, { id, random, now, timers }) =>
       log.set(log.count(), [id, random(), timers.schedule(now + 60_000, "record", "later")]),
     pad: ({ log }, text: string) => log.set(log.count(), text.padEnd(9000, "x")),
+    flood: ({ log }) => log.set(log.count(), "x".repeat(30_000)),
     overwrite: ({ log }, text: string) => log.set(0, text),
     cancel: (_, id: string, { timers }) => timers.cancel(id),
   },
@@ -80,13 +81,13 @@ const changesIn = ({ cluster }: ClusterPost): KeyChange[] =>
   [...cluster.node("B").state.store.history.since(0)].flatMap(([[, changes]]) => changes.filter(isKeyChange));
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`claiming and finishing a batch takes seven writes per action, plus two, ${mode}`, () => {
+  Deno.test(`claiming and finishing a batch takes three writes per action, plus two, ${mode}`, () => {
     const post = new ClusterPost(new DeployCluster(machine({ ...POST, timeLimitMs: 5000 }), { nodeClass }));
     // Under a time limit this long, a node runs inline only the commands that it has seen to be quick.
     assertEquals(inlineIn(run(post, records(..."0123456789"))), 0);
     post.order({ count: 50 });
     const entries = commitsOf(post, () => report(post, post.claim({ limit: 50 }), []));
-    assertEquals(entries.flat().flatMap(({ writes }) => writes).length, 7 * 50 + 2);
+    assertEquals(entries.flat().flatMap(({ writes }) => writes).length, 3 * 50 + 2);
     assertEquals(post.cluster.everywhere("log").length, 60);
     assertEquals([".claims", ".actions", ".results", ".timers"].flatMap((prefix) => keysOf(post, prefix)), []);
   });
@@ -109,7 +110,7 @@ Deno.test("at every revision, an action either has its record, or a waiting resu
     const countOf = (prefix: string) => [...rows].filter(([key, value]) => value && key.startsWith(prefix)).length;
     return [ACTION_PREFIX, TIMER_PREFIX, "_machine/log/"].map(countOf).join("");
   });
-  assertEquals([...new Set(counts)].filter((count) => count !== "000"), ["300", "030", "021", "012", "003"]);
+  assertEquals([...new Set(counts)].filter((count) => count !== "000"), ["300", "201", "102", "003"]);
 });
 
 Deno.test("log entries contain neither the arguments of a batch of claimed actions nor the worker's report", () => {
@@ -223,6 +224,23 @@ Deno.test("a worker's report runs only as many large result commands inline as f
   const inline = inlineIn(run(post, texts.map((_, at) => ["pad", String(at)])));
   assert(inline > 0 && inline <= Math.ceil(DEFAULT_SIZES.entry / 9000), `${inline} ran inline`);
   assertEquals(post.log(), texts);
+});
+
+Deno.test("the results that a full instance cuts off its entry wait as timers", () => {
+  const post = new ClusterPost(new DeployCluster(Jobs, { sizes: { ...QUICK.sizes, entry: 2_000_000 } }));
+  const entries = run(post, Array.from({ length: 64 }, (_, at) => ["pad", String(at)]));
+  assertEquals([inlineIn(entries), entries.length > 1], [64, true]);
+  assertEquals([post.log().length, post.listed()], [64, []]);
+});
+
+Deno.test("a result that the quota refuses in the entry of its report waits as a timer", () => {
+  const post = new ClusterPost(new DeployCluster(Jobs, QUICK));
+  post.setQuota(8000);
+  assertEquals(inlineIn(run(post, [["record", "a"], ["flood"]])), 2);
+  assertEquals(post.log().length, 1);
+  post.setQuota(1_000_000);
+  post.wait(6000);
+  assertEquals([post.log().length, post.listed()], [2, []]);
 });
 
 Deno.test("an action claimed in a batch counts as running until the claim expires", () => {

@@ -36,6 +36,7 @@ import { sendToPeers, SLOW_MS, type TimeLimit } from "../time_limit.ts";
 import { Commits, refusalOfWrite, type SpaceLimit } from "./commits.ts";
 import { EntryOrder } from "./entry_order.ts";
 import { type CommandSource, type Done, EntryRun, type Item, type RunParts } from "./entry_run.ts";
+import { foldResults } from "./folded_results.ts";
 import { failed } from "./outputs.ts";
 import { Reservation } from "./reservation.ts";
 
@@ -95,7 +96,9 @@ export class CommandRunner implements RunParts {
       (run.instanceNumber < instanceNumber && state.changedIn < run.instanceNumber);
     invariant(isCurrent, "an output is proposed only for the state on which its command ran");
     // The run keeps the whole texts, because a slow command may have to run again.
-    const operations = run.operations.map((one) => one.kind === "commit" && isLong(one.call) ? cut(one) : one);
+    const operations = foldResults(run.operations, state.store, state.quota).map((one) =>
+      one.kind === "commit" && isLong(one.call) ? cut(one) : one
+    );
     return { ...entry, operations, ...(run.now > now && { now: run.now }), ...(run.reserves && { reservedBy: name }) };
   }
 
@@ -225,7 +228,7 @@ function idOf(operation: Operation): string {
   return call?.kind === "timer" ? call.key : operation.session?.[1] ?? "";
 }
 
-/** The entry then has the results of a worker's report in its writes and in its timers, and needs no third copy. */
+/** The entry then has the results of a worker's report in its timers, and needs no further copy. */
 function precedesItsTimers(call: Invocation, next: Done | undefined): boolean {
   return next?.kind === "ran" && next.call.kind === "timer" && rowNamedBy(callOf(call))?.addsDueTimers === true;
 }
