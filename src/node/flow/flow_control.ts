@@ -192,8 +192,10 @@ export class FlowControl implements Links {
         return { kind: "timer", name: LINKS_CHANGED };
       case "wants": {
         const large = this.#ahead.withId(message.id);
-        large?.holders.delete(from);
-        if (large !== undefined) this.#sendAhead(from, large);
+        // A second host with this node's name gets the request too, and would send a second copy.
+        if (!large?.isOffered) return null;
+        large.holders.delete(from);
+        this.#sendAhead(from, large);
         return null;
       }
       case "hello": {

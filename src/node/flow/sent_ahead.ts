@@ -27,6 +27,8 @@ export interface LargeUpdate {
   readonly holders: Set<string>;
   /** Set once a peer has referred to it, which shows that a majority has it. */
   isReferenced: boolean;
+  /** Set once this node has referred to it. */
+  isOffered?: boolean;
   readonly addedAtMs: number;
   usedAtMs: number;
   /** How long it took to reach a majority. */
@@ -83,10 +85,12 @@ export class SentAhead {
     const pieces = this.#byId.values().flatMap((large) =>
       large.pieces.map((piece, index) => ({ large, piece, index }))
     );
-    // Whole updates come before values, which another update may share.
-    for (const { large, piece, index } of [...pieces].sort((a, b) => b.piece.length - a.piece.length)) {
+    // Whole updates come before values, which another update may share. Of equal values, the same one is always named.
+    for (const { large, piece, index } of [...pieces].reverse().sort((a, b) => b.piece.length - a.piece.length)) {
       const parts = text.split(piece);
-      if (parts.length > 1) text = parts.join(MARK + JSON.stringify([this.#use(large).id, index]) + MARK);
+      if (parts.length === 1) continue;
+      this.#use(large).isOffered = true;
+      text = parts.join(MARK + JSON.stringify([large.id, index]) + MARK);
     }
     return text;
   }

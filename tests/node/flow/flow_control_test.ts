@@ -124,6 +124,21 @@ Deno.test("an accepted large value is chosen although its proposer is gone and i
   assert(valuesOf(cluster).every((value) => value === LARGE) && cluster.busiest < 1.5 * MB);
 });
 
+Deno.test("only a node that has referred to an update answers a request for it", () => {
+  const cluster = new SlowCluster();
+  let id = "";
+  lose(cluster, (_from, _to, message) => {
+    if (message.type === "chunk" && message.kind === "update") id = message.id;
+    return false;
+  });
+  write(cluster, "A", "x".repeat(100_000));
+  cluster.run(2000);
+  cluster.links.sent.clear();
+  for (const name of "AB") cluster.send("C", name, { type: "wants", id });
+  cluster.run(500);
+  assertEquals([..."AB"].map((name) => (cluster.links.sent.get(`${name} to C`) ?? 0) > 5000), [true, false]);
+});
+
 Deno.test("a retried large write resumes its upload, but starts over for a peer that has restarted", () => {
   for (const restarts of [false, true]) {
     const cluster = new SlowCluster();

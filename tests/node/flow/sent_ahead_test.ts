@@ -33,6 +33,13 @@ Deno.test("a message refers to its own update, and not to an earlier one with th
   assertEquals(receiver.expand(sender.compress(JSON.stringify([put(2)]))), new Set([id]));
 });
 
+Deno.test("a repeated message names the same one of two updates with its value", () => {
+  const { sender } = start();
+  for (const sequence of [1, 2]) sender.add(put(sequence));
+  const slice = JSON.stringify([["k", VALUE]]);
+  assertEquals(sender.compress(slice), sender.compress(slice));
+});
+
 Deno.test("a retry finds the first attempt only if their contents are equal", () => {
   const { sender } = start();
   const first = sender.add(put(1));
