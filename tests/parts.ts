@@ -47,7 +47,6 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/client/transport/slow_link_test.ts",
     "tests/cli/large_backup_test.ts",
     "tests/long/torture_test.ts",
-    "tests/system/storage/state_log_test.ts",
     "tests/server/http/pages_test.ts",
     "tests/cli/outages_test.ts",
   ],

@@ -1,5 +1,5 @@
 import type { OnProgress } from "../backup/item.ts";
-import type { Segment } from "../node/log/segment.ts";
+import type { Segment } from "../node/log/files.ts";
 import { nodeAddress } from "../system/config/configuration.ts";
 import { writeAddress } from "../system/net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/instance_numbers.ts";

@@ -6,7 +6,7 @@ import { ENVIRONMENT_SOURCE, forNode, readVariable } from "../system/config/envi
 import { osCode, osReason, StateError, UsageError } from "../system/platform/errors.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { findStateFile } from "../system/storage/legacy/border.ts";
-import { readStoredFile } from "../system/storage/legacy/stored_file.ts";
+import { readLatestState } from "../system/storage/legacy/stored_file.ts";
 import type { StoredState } from "../system/storage/legacy/stored_state.ts";
 import { adviceFor } from "../system/storage/state_store.ts";
 import { EXIT } from "./shared/command.ts";
@@ -61,15 +61,15 @@ function read(stateDir: string, owner: Owner): { path: string; state: StoredStat
   const path = findStateFile(stateDir, owner);
   const failure = (why: string, advice: string) =>
     new StateError(`Cannot read the state of node ${owner.name} from ${path}: ${why}. ${advice}`.trimEnd());
-  let state: StoredState | undefined;
+  let state: StoredState | null;
   try {
-    state = readStoredFile(path, owner)?.state;
+    state = readLatestState(path, owner);
   } catch (error) {
     if (osCode(error) !== null) throw failure(osReason(error), WHERE);
     if (!(error instanceof StateDamage)) throw error;
     // The message about a newer file has its own advice.
     throw failure(error.message, { damaged: adviceFor(path), foreign: WHERE, newer: "" }[error.kind]);
   }
-  if (state === undefined) throw failure("the file does not exist", WHERE);
+  if (state === null) throw failure("the file does not exist", WHERE);
   return { path, state };
 }

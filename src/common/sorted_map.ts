@@ -169,6 +169,11 @@ export class SortedMap<Item> {
     for (let at = this.#leaf; at < sizes.length; at |= at + 1) sizes[at]! += change;
   }
 
+  /** Returns all items, in lists that later writes do not change. For a large map, that is far faster than one list. */
+  copyInChunks(): Item[][] {
+    return this.#leaves.map(({ items }) => items.slice());
+  }
+
   /** Returns the items whose keys have a prefix. It copies whole leaves, and reads only a few of their keys. */
   toArray(prefix: string = ""): Item[] {
     this.#find(prefix);

@@ -1,7 +1,7 @@
 import { compareProposalIds } from "../paxos/instance/proposal_id.ts";
 import type { Snapshot } from "../store/chain_state.ts";
 import type { Entry } from "../store/entry.ts";
-import type { LogState } from "./log/segment.ts";
+import type { LogState } from "./log/files.ts";
 import type { PeerProgress } from "../protocol/messages.ts";
 import type { Predecessor } from "../protocol/heartbeat.ts";
 import { PROTOCOL_VERSION } from "../store/protocol_version.ts";
@@ -31,11 +31,15 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly wasMember: boolean;
   /**
    * What an empty node contributes to a new cluster. `siblings` lists the initial members if their state files were
-   * created together.
+   * created together. `replacesDamage` marks a node whose state was damaged, and which therefore has a cluster already.
    *
    * @internal
    */
-  readonly bootstrap?: { readonly firstInstance: number; readonly siblings: readonly InitialMember[] };
+  readonly bootstrap?: {
+    readonly firstInstance: number;
+    readonly siblings: readonly InitialMember[];
+    readonly replacesDamage?: boolean;
+  };
   /** The longest lease that may still be valid, in milliseconds; 0 if there is none. */
   readonly leaseWindowMs: number;
   /** The peers' recorded progress, for rollback detection. */
@@ -55,15 +59,15 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
    */
   readonly predecessors?: readonly Predecessor[];
   /**
-   * Where the keys and leases are, if `snapshot` has only their digest. `ChangeLog` adds it.
+   * Where the keys and leases are, if `snapshot` has only their digest. `Journal` adds it to a checkpoint.
    *
    * @internal
    */
   readonly log?: LogState;
 }
 
-/** The format of the state file: a checkpoint and a log of patches. The keys are in a change log. */
-export const STATE_FORMAT = 5;
+/** The format of the state file: a checkpoint that names the segments with its keys, and the journal after it. */
+export const STATE_FORMAT = 6;
 
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */
 export class StateDamage extends Error {

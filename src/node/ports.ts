@@ -108,7 +108,7 @@ export interface NodeOptions extends RuntimeOptions {
   /** How many sessions to keep. It must be the same on all nodes, and is only changed in simulations. */
   readonly maxSessions?: number;
   /**
-   * Whether the host saves through a `ChangeLog`. Only then does `save` leave the keys out.
+   * Whether the host saves through a `Journal`. Only then does `save` leave the keys out.
    *
    * @internal
    */

@@ -1,7 +1,7 @@
 import { MAX_ENTRY_BYTES } from "../store/limits.ts";
 
 /**
- * The thresholds of entries, the change log and transfers, as weights: bytes of JSON, plus a flat rate per change.
+ * The thresholds of entries, the journal and transfers, as weights: bytes of JSON, plus a flat rate per change.
  *
  * @internal
  */
@@ -12,16 +12,10 @@ export interface Sizes {
   readonly slice: number;
   /** The largest slice that a node sends to a peer that has not asked for a transfer. */
   readonly unasked: number;
-  /** The changes in one segment. Its page has twice as much. */
+  /** The changes in one segment or record. A segment of a checkpoint has twice as much. */
   readonly segment: number;
-  /** The changes that a state file holds. Beyond this, a save waits for segments. */
-  readonly tail: number;
-  /**
-   * Beyond this much in all segments, covered ones are dropped even if the history has their changes. The limit is for
-   * the smallest history, which takes 24 MB with its pages, or up to twice that if large values overfill them. It grows
-   * with the history.
-   */
-  readonly kept: number;
+  /** The size that the journal of a small store reaches before a checkpoint, in bytes. */
+  readonly journal: number;
   /** A limit on the history, below the store's own. */
   readonly history: number;
   /** The changes in one answer to a watcher, as JSON. It ends with the revision that reaches this size. */
@@ -30,8 +24,8 @@ export interface Sizes {
   readonly pageWrites?: number;
   /** Lowers the number of quick calls after which a command counts as quick. */
   readonly quickCalls?: number;
-  /** Set while the disk is nearly full. */
-  readonly savesSpace?: boolean;
+  /** The free space of the disk and the size of the node's files, if the host measures them. */
+  readonly disk?: { readonly freeBytes: number; readonly ownBytes: number };
 }
 
 export const DEFAULT_SIZES: Sizes = {
@@ -39,8 +33,7 @@ export const DEFAULT_SIZES: Sizes = {
   slice: 800_000,
   unasked: 30_000,
   segment: 400_000,
-  tail: 3_000_000,
-  kept: 48_000_000,
+  journal: 16_000_000,
   history: Infinity,
   answer: 250_000,
 };

@@ -50,6 +50,12 @@ export class ChainState {
    * @internal
    */
   changedIn: number = -1;
+  /**
+   * Called with each entry before it is applied.
+   *
+   * @internal
+   */
+  onApply: ((entry: Entry, instanceNumber: number) => void) | null = null;
   #saved: Snapshot | null = null;
   #summary: Snapshot | null = null;
   #version = PROTOCOL_VERSION;
@@ -99,6 +105,7 @@ export class ChainState {
   apply(entry: Entry, instanceNumber: number): OperationResult[] {
     const { store } = this;
     const lastRevision = revisionAt(instanceNumber, POSITIONS - 1);
+    this.onApply?.(entry, instanceNumber);
     this.#saved = this.#summary = null;
     this.#version = entry.version ?? this.#version;
     if (entry.idleUpTo !== undefined) this.sessions.forget(entry.idleUpTo);
@@ -190,8 +197,6 @@ export class ChainState {
     const leaseClock = this.leaseClock.save();
     if (leaseClock !== undefined) saved.leaseClock = leaseClock;
     if (digest !== undefined) saved.digest = digest;
-    // These two fields are last because they come and go often, and a save rewrites the whole snapshot if a new field
-    // appears anywhere but at its end.
     if (refusalCodes !== undefined) saved.refusalCodes = refusalCodes;
     if (refusalData !== undefined) saved.refusalData = refusalData;
     return saved;

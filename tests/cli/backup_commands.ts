@@ -1,12 +1,8 @@
 // Runs `backup`, `restore` and `recover` against servers in this process, and inspects their files.
-import { loadRows } from "../../src/node/log/change_log.ts";
-import type { Contents } from "../../src/store/rows/contents.ts";
-import { MISSING, type Summary } from "../../src/store/snapshot.ts";
-import { readState } from "../../src/system/storage/saved_state.ts";
-import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { assertEquals } from "../assert.ts";
 import type { Servers } from "../support/servers.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
+import { savedContents } from "../support/saved_state.ts";
 
 /** Values of 10 kB each. */
 export function bulk(count: number, prefix = "m", fill = "x"): Record<string, string> {
@@ -33,8 +29,7 @@ export async function backupOf(servers: Servers) {
 }
 
 export function keysIn(path: string): number {
-  const { snapshot } = loadRows(readState(path)!.state, new SegmentStore(path));
-  return ((snapshot as Summary)[MISSING] as Contents).rows.size;
+  return savedContents(path).rows.size;
 }
 
 export const namesIn = (path: string) => [...Deno.readDirSync(path)].map(({ name }) => name).sort();

@@ -62,7 +62,7 @@ longTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or dama
   const [damaged] = await findings(cluster);
   assertEquals([damaged?.kind, damaged?.next], [
     "damaged_state",
-    `move the file away, and the others readmit it: ${start(cluster, "C")}`,
+    `start it, and it heals from the other members: ${start(cluster, "C")}`,
   ]);
   Deno.writeFileSync(cluster.stateFile("C"), newerFile());
   assertEquals((await findings(cluster))[0]?.next, "keep the file, and install that release");

@@ -7,12 +7,12 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import { encodeValue } from "../../src/client/kv/encoding.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { statusToJson } from "../../src/server/http/json.ts";
-import { segmentNames } from "../../src/node/log/segment.ts";
+import { segmentNames } from "../../src/node/log/files.ts";
 import type { PeerMessage } from "../../src/protocol/messages.ts";
 import { StateDamage } from "../../src/node/node_state.ts";
 import { describeMessage } from "../../src/protocol/describe_messages.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
-import { SegmentStore } from "../../src/system/storage/segment_files.ts";
+import { LogDirectories } from "../../src/system/storage/log_directory.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
@@ -161,11 +161,11 @@ longTest("the commands handle large values, and doctor can read their segments",
   assert(reads.every((found) => found.outcome === "value" && found.value === value));
 
   const path = servers.stateFile("A");
-  while (segmentNames(readState(path)!.state.log!).length === 0) await client.kv.put("small", "x");
+  while (segmentNames(readState(path)!.state.log!).length === 0) await client.kv.put("k", value);
   await servers.stop("A");
   const log = readState(path)!.state.log!;
   assertEquals([checkSegments(path, log, Infinity), checkSegments(path, log, 0)], [0, segmentNames(log).length]);
-  const segment = new SegmentStore(path).pathOf(log.directory, segmentNames(log)[0]!);
+  const segment = new LogDirectories(path).pathOf(log.directory, segmentNames(log)[0]!);
   Deno.writeTextFileSync(segment, "{}");
   assertThrows(() => checkSegments(path, log, Infinity), StateDamage);
   Deno.removeSync(segment);
@@ -173,8 +173,8 @@ longTest("the commands handle large values, and doctor can read their segments",
   const doctor = async () =>
     JSON.parse((await run("", "doctor", "--json", "--state-dir", servers.directory)).printed[0]!);
   const [finding] = (await doctor()).findings;
-  assertMatch(finding.text, /is damaged: .*segment.* missing/);
-  assertMatch(finding.next, /^move the state file A.json, not the segment, away/);
+  assertMatch(finding.text, /is damaged: its file .* is missing/);
+  assertMatch(finding.next, /^start it, and it heals/);
   assertEquals(leftoversOf("A", path, false), []);
   Deno.renameSync(path, `${path}.damaged`);
   const notices = (await doctor()).notices.filter(({ kind }: { kind: string }) => kind === "unused_segments");

@@ -3,7 +3,7 @@ import { StateError } from "../../src/system/platform/errors.ts";
 import type { FileSystem } from "../../src/system/storage/atomic_file.ts";
 import { installState, recoveredState } from "../../src/system/storage/recovery.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
-import { segmentDirectory } from "../../src/system/storage/segment_files.ts";
+import { logDirectory } from "../../src/system/storage/log_directory.ts";
 import { readSource } from "../../src/cli/recovery/source.ts";
 import { localFiles } from "../../src/cli/recovery/survivors.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
@@ -41,7 +41,7 @@ function createSurvivors(servers: Servers): void {
 systemTest("recover skips a state file whose segment is damaged", async () => {
   await using servers = new Servers();
   createSurvivors(servers);
-  const segments = segmentDirectory(servers.stateFile("B"), readState(servers.stateFile("B"))!.state.log!.directory);
+  const segments = logDirectory(servers.stateFile("B"), readState(servers.stateFile("B"))!.state.log!.directory);
   Deno.writeTextFileSync(`${segments}/${namesIn(segments)[0]}`, "damaged");
   const { printed, noted } = await succeed(servers, "recover C --dry-run");
   assertStringIncludes(noted.join(), "B.json is not used");

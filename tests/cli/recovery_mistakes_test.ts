@@ -140,7 +140,7 @@ longTest("a node sets its store aside if two rolled-back nodes contradict it, an
   assertEquals(status.code, 1);
   assertStringIncludes(status.printed.join("\n"), `--from ${kept}`);
   const before = Deno.readFileSync(kept);
-  assertEquals(keepState({ path: servers.stateFile("C"), machine: REAL_HOST }), false);
+  assertEquals(keepState({ path: servers.stateFile("C"), machine: REAL_HOST }, "any"), false);
   assertEquals(Deno.readFileSync(kept), before);
 
   await using other = new Servers();

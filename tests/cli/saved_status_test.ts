@@ -1,9 +1,7 @@
 // `paxos status --saved`, on recorded state files and on those of running nodes.
 import { cpSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { NodeState } from "../../src/node/node_state.ts";
 import { readStoredFile } from "../../src/system/storage/legacy/stored_file.ts";
-import { readState } from "../../src/system/storage/saved_state.ts";
 import { REAL_HOST, StateStore } from "../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
@@ -11,10 +9,12 @@ import { systemTest } from "../permissions.ts";
 import { newerFile } from "../system/storage/legacy/newer_file.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 import { entryOf } from "../support/operations.ts";
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
 
 const OWNER = { name: "A", cluster: "recorded" };
 const recording = (path: string) => fileURLToPath(new URL(`../promises/${path}`, import.meta.url));
-const recordedState = () => readState(recording("0.9.0/state/recorded/A.json"))!.state;
+const recordedState = () => readStoredFile(recording("0.9.0/state/recorded/A.json"))!.state;
 
 /** A host that the environment configures, with a copy of a recorded state directory. */
 function hostWith(source: string) {
@@ -31,10 +31,6 @@ function hostWith(source: string) {
     readdirSync(directory.path, { recursive: true, encoding: "utf8" }).sort()
       .map((name) => [name, Deno.statSync(`${directory.path}/${name}`).mtime]);
   return Object.assign(directory, { status, files, file: `${directory.path}/recorded/A.json` });
-}
-
-function promising(state: NodeState, number: number): NodeState {
-  return { ...state, acceptor: { promisedId: { number, node: "B" }, acceptedId: null, acceptedValue: null } };
 }
 
 systemTest("status --saved reads every stored format, and changes no file", async () => {
@@ -105,24 +101,24 @@ systemTest("status --saved says why it cannot use a file or an argument", async 
 
 systemTest("a state file whose slots are several saves apart counts as damaged only if it is not changing", () => {
   using host = hostWith("0.9.0/state");
-  using stack = new DisposableStack();
-  const store = stack.adopt(StateStore.open(host.file), (store) => store.close());
-  const state = recordedState();
-  let promised = 0;
-  const save = () => store.saveState(promising(state, ++promised), OWNER);
+  const bytes = Deno.readFileSync(host.file);
+  let reads = 0;
   const readWith = (readFileSync: () => Uint8Array<ArrayBuffer>) =>
     readStoredFile(host.file, OWNER, { ...REAL_HOST, files: { ...REAL_HOST.files, readFileSync } })?.state;
+  /** A node of 0.9 has saved some more times before the second half of its file was read. */
   const readDuringSaves = () => {
-    const early = Deno.readFileSync(host.file);
-    for (let count = 0; count < 4; count++) save();
-    const late = Deno.readFileSync(host.file);
-    late.set(early.subarray(0, early.length / 2));
-    return late;
+    const file = bytes.slice();
+    const save = 1000 + reads++;
+    for (const slot of [2, 3].map((index) => file.subarray(index * file.length / 4, (index + 1) * file.length / 4))) {
+      const end = Buffer.from(slot).indexOf('\n{"save":') + 1;
+      const numbers = `{"save":${save},"bytes":${end},`;
+      const checksum = crc32(numbers, crc32(slot.subarray(0, end))).toString(16).padStart(8, "0");
+      slot.set(Buffer.from(`${numbers}"checksum":"${checksum}"}`), end);
+    }
+    return file;
   };
-  save();
 
-  const { number } = readWith(readDuringSaves)!.acceptor.promisedId!;
-  assert(number >= promised - 1, `read ${number} of ${promised}`);
+  assertEquals(readWith(readDuringSaves)!.memory, recordedState().memory);
   const torn = readDuringSaves();
   assertThrows(() => readWith(() => torn), Error, "not consecutive");
 });

@@ -1,9 +1,4 @@
 // Real nodes on disks and heaps that are too small for their quota.
-import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
-import { MachineState } from "../../src/machine/run/machine_state.ts";
-import { Members } from "../../src/store/members.ts";
-import { HostGauge } from "../../src/server/host/host_gauge.ts";
-import { StateStore } from "../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { until } from "../server/consul/programs.ts";
 import { longTest, succeeds } from "../permissions.ts";
@@ -106,29 +101,6 @@ longTest("slow deletions on small disks delay overwrites, and neither refuse the
   await fill(cluster, "x".repeat(1_000_000));
   assertEquals(lines.filter((line) => line.includes("reserve file")), []);
   assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
-}, { needs: [MOUNTS] });
-
-longTest("a node counts the segments that it is deleting as free space, and makes new ones wait for them", async () => {
-  await using cluster = await Cluster.create();
-  using mounts = new DisposableStack();
-  const [disk] = mountDisks(cluster, "5m", mounts);
-  const store = StateStore.open(`${disk}/A.json`);
-  mounts.defer(() => store.close());
-  Deno.writeFileSync(store.path, new Uint8Array(2 ** 22));
-  let deletingBytes = 0;
-  const segments = { missingBytes: 0, deletingBytes: () => deletingBytes };
-  const state = new MachineState(new Members([["A", "A"]]));
-  const gauge = new HostGauge(state, { ...DEFAULT_SIZES }, store, { directory: "d" }, segments);
-  assertEquals([gauge.freeSpace().entryBytes, segments.missingBytes], [0, 20_000_000]);
-  deletingBytes = 3_000_000;
-  assertEquals(gauge.freeSpace().entryBytes, 550_000);
-  const missingOn = (size: string) => {
-    run("mount", "-o", `remount,size=${size}`, disk!);
-    gauge.freeSpace();
-    return Math.round(segments.missingBytes / 1e6);
-  };
-  // Of 20 MB, the state file and the reserve take 4 MB each.
-  assertEquals([missingOn("20000000"), missingOn("40000000")], [8, 0]);
 }, { needs: [MOUNTS] });
 
 longTest("disks of 7 times the quota hold a full store that is overwritten repeatedly", async () => {

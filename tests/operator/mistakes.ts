@@ -2,14 +2,16 @@
 // calls detectable.
 import { PaxosClient } from "../../src/client/client.ts";
 import { instanceAfterRecovery } from "../../src/protocol/instance_numbers.ts";
-import { decodeState } from "../../src/node/node_state.ts";
 import { installState, recoveredState } from "../../src/system/storage/recovery.ts";
-import { segmentNames } from "../../src/node/log/segment.ts";
-import { SegmentStore } from "../../src/system/storage/segment_files.ts";
+import { LogDirectories } from "../../src/system/storage/log_directory.ts";
 import { statePath, StateStore } from "../../src/system/storage/state_store.ts";
 import type { Load, Origin } from "./load.ts";
 import { type Addresses, CLUSTER, type Node, type Site, STATE_DIR, Violation } from "./site.ts";
 import { Volume } from "./volume.ts";
+import { loadState } from "../../src/node/log/replay.ts";
+import { emptyMachine } from "../../src/cli/recovery/source.ts";
+import { readCheckpoint } from "../../src/system/storage/legacy/border.ts";
+import { convert } from "../../src/system/storage/legacy/conversion.ts";
 
 /** Time in which every member records the progress of the others. */
 const RECORDED_MS = 4500;
@@ -177,14 +179,13 @@ export class Operator {
     await this.#replaceCluster("recovered", async () => {
       const machine = { files: (snapshot ?? site.node(name).volume).copy(), os: "linux" } as const;
       const store = StateStore.open(statePath(STATE_DIR, CLUSTER, name), machine);
-      const survivor = decodeState(store.load()!, { name, cluster: CLUSTER });
+      const checkpoint = readCheckpoint(store, { name, cluster: CLUSTER })!;
       store.close();
+      const files = new LogDirectories(store.path, machine);
+      const survivor = convert(loadState(checkpoint, files).state, null, files, { emptyMachine });
       const { host, port } = site.config.nodes[name]!;
       const state = recoveredState(survivor, { name, address: `${host}:${port}`, nowMs: Date.now() });
-      const { log } = survivor;
-      const files = new SegmentStore(store.path, machine);
-      const segments = log && segmentNames(log).map((segment) => files.read(log.directory, segment));
-      installState(state, { stateDir: STATE_DIR, cluster: CLUSTER, name, machine }, segments);
+      installState(state, { stateDir: STATE_DIR, cluster: CLUSTER, name, machine }, survivor.segments!());
       for (const other of random.shuffled(site.names)) {
         await site.start(other, other === name ? machine.files : new Volume());
       }

@@ -1,6 +1,6 @@
 import type { FileSystem, OpenedFile, OpenMode } from "../../src/system/storage/atomic_file.ts";
 
-/** An in-memory volume that can be copied. Unlike `FakeDisk` it keeps no history, which makes saves cheap. */
+/** An in-memory volume that can be copied. Unlike `CrashDisk` it keeps no history, which makes saves cheap. */
 export class Volume implements FileSystem {
   readonly #files = new Map<string, { bytes: Uint8Array }>();
 

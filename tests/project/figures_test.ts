@@ -25,10 +25,9 @@ const FIGURES: Readonly<Record<string, readonly Figure[]>> = {
     ["1.06 times", "node/execution/lease_expiry.ts", "DRIFT_ALLOWANCE = 1.06;"],
   ],
   "docs/internals/storage.md": [
-    ["four slots", "node/log/state_copies.ts", "COPIES = 4;"],
-    ["reaches 400 kB", "node/sizes.ts", "segment: 400_000,"],
-    ["twice as large as the changes", "node/log/sweep.ts", "PAGE_RATIO = 2;"],
-    ["less than 80 MB", "node/status/headroom.ts", "WORKING_BYTES = 80_000_000;"],
+    ["blocks of 4,096 bytes", "node/log/frames.ts", "BLOCK_BYTES = 4096;"],
+    ["reaches 16 MB", "node/sizes.ts", "journal: 16_000_000,"],
+    ["half the store's weight", "node/log/checkpoints.ts", "JOURNAL_SHARE = 1 / 2;"],
     ["up to a minute", "node/strategies/lease/lease_extension.ts", "MAX_IDLE_MS = 60_000;"],
   ],
   "paxos/README.md": [["1334 to 1336", "paxos/example.ts", '"1334,1335,1336"']],

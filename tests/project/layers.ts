@@ -103,8 +103,8 @@ const FORBIDDEN: readonly (readonly [from: RegExp, to: RegExp, reason: string])[
     "it works without the parts that serve clients",
   ],
   [/^node\/(execution|status)\//, /^node\/replicated_value\.ts/, "use ServingNode"],
-  // A decision is remembered as the text that its entry already has.
-  [/^node\/(?!flow\/|replication\/decisions\.ts)/, /^protocol\/wire\//, "the host encodes messages"],
+  // A decision is remembered, and a vote is saved, as the text that its entry already has.
+  [/^node\/(?!flow\/|replication\/decisions\.ts|log\/records\.ts)/, /^protocol\/wire\//, "the host encodes messages"],
   [/^client\/diagnosis\//, /^node\/(?!status\/)/, "it needs only the wording of findings"],
   [/^server\/http\/(?!node_view\.ts)/, /^(node\/|server\/host\/(?!(log|messenger)\.ts))/, "use NodeView"],
 ];

@@ -1,13 +1,9 @@
 // Beside each recorded state directory or backup `NAME`, `NAME.expected.json` has what a real release made of it. For
 // the recordings that existed then, the last release that could run them all did so on every majority of their files.
-import { loadRows } from "../../src/node/log/change_log.ts";
-import { MISSING, type Summary } from "../../src/store/snapshot.ts";
 import type { StoredLease } from "../../src/store/rows/changes.ts";
-import type { Contents } from "../../src/store/rows/contents.ts";
 import type { Row } from "../../src/store/steps.ts";
-import { readState } from "../../src/system/storage/saved_state.ts";
-import { SegmentStore } from "../../src/system/storage/segment_files.ts";
 import { here } from "./recordings.ts";
+import { savedContents } from "../support/saved_state.ts";
 
 export interface Stored {
   readonly rows: readonly Row[];
@@ -29,8 +25,7 @@ export function expectedOf<T = Expected>(recording: string): T {
 
 /** Returns the rows and leases in a state file, without its vote. */
 export function storedIn(path: string): Stored {
-  const { snapshot } = loadRows(readState(path)!.state, new SegmentStore(path));
-  const { rows, leases } = (snapshot as Summary)[MISSING] as Contents;
+  const { rows, leases } = savedContents(path);
   return { rows: rows.list, leases: leases.list };
 }
 

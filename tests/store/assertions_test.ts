@@ -1,6 +1,4 @@
-// The assertions of the store and the change log stop a node at a bug, and never because of its input.
-import { Sweep } from "../../src/node/log/sweep.ts";
-import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+// The assertions of the store stop a node at a bug, and never because of its input.
 import { Stage } from "../../src/node/replication/transfer/stage.ts";
 import type { InstanceChanges } from "../../src/store/rows/changes.ts";
 import { Contents } from "../../src/store/rows/contents.ts";
@@ -10,6 +8,10 @@ import { transact } from "../node/execution/store_requests.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { Replica, set } from "./replica.ts";
 import { entryOf } from "../support/operations.ts";
+import { loadState } from "../../src/node/log/replay.ts";
+import { BASE } from "../system/storage/sample_state.ts";
+import { ChainState } from "../../src/store/chain_state.ts";
+import { Members } from "../../src/store/members.ts";
 
 const TWO_WRITES = [{ key: "k", value: "1" }, { key: "k", value: "2" }];
 const recordAt = (at: number): InstanceChanges => [at, [["k", "", at]]];
@@ -49,18 +51,6 @@ Deno.test("a change that bypasses the size accounting stops the next update or e
   }
 });
 
-Deno.test("the change log's assertions catch a discontinuous segment, a wrong weight and an older save", () => {
-  const sweep = new Sweep(new Contents(), 1, DEFAULT_SIZES);
-  for (const at of [1, 2]) sweep.contents.record(recordAt(at));
-  const segment = sweep.cut(false, null)!;
-  assertViolates("a segment holds the oldest", () => sweep.written({ ...segment, changes: segment.changes.slice(1) }));
-  assertViolates("a page begins", () => sweep.written({ ...segment, page: { ...segment.page, cursor: "kz" } }));
-  sweep.contents.record(recordAt(3), 0);
-  assertViolates("the weight of the tail", () => sweep.written(segment));
-  sweep.saved(4);
-  assertViolates("the saved instance", () => sweep.saved(3));
-});
-
 Deno.test("a state transfer ignores a message whose changes are out of order, or beyond its end", () => {
   const copying = new Stage("first", null);
   copying.add({ since: 5, upTo: 5, changes: [], page: { cursor: "", next: "kb", rows: [], leases: [] } }, null);
@@ -71,11 +61,14 @@ Deno.test("a state transfer ignores a message whose changes are out of order, or
 });
 
 Deno.test("a saved log whose changes are out of order loads, and takes further changes", () => {
-  const sweep = new Sweep(new Contents(), 1, DEFAULT_SIZES);
-  const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail: [7, 6, 99].map(recordAt) };
-  sweep.load(log, 11, () => null!);
-  sweep.contents.record(recordAt(8));
-  assertEquals(sweep.contents.history.latest, 8);
+  const contents = new Contents();
+  const tail = [7, 6, 99].map(recordAt);
+  for (const [, changes] of tail) contents.replay(changes);
+  const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail };
+  const chain = new ChainState(new Members([]));
+  loadState({ ...BASE, snapshot: { ...BASE.snapshot, digest: contents.digest }, log }, null!, chain);
+  chain.contents.record(recordAt(8));
+  assertEquals(chain.contents.history.latest, 8);
 });
 
 Deno.test("writes work after a snapshot with future rows or duplicate keys, and at a huge instance number", () => {

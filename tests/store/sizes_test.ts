@@ -1,5 +1,4 @@
 import { Random } from "../../src/machine/define/random.ts";
-import { type Change, minChangeBytes } from "../../src/store/rows/changes.ts";
 import { leaseHash } from "../../src/store/rows/digest.ts";
 import { jsonBytes, stepsTooLarge } from "../../src/store/limits.ts";
 import { leaseBytes, outputBytes, scalarBytes, updateBytes, valueBytes } from "../../src/store/sizes.ts";
@@ -61,15 +60,4 @@ Deno.test("texts and outputs match their JSON size, whether their escapes are co
       }
     }
   }
-});
-
-Deno.test("minChangeBytes is exact, except that it ignores the escapes of a short ASCII value", () => {
-  const row: Change = ["k", '{"a":"b"}', 12, 3];
-  assertEquals(minChangeBytes(row), bytesOf(row) - 4);
-  const exact: Change[] = [
-    ...["plain", "", '"€"', "\0", '"'.repeat(501)].map((value): Change => ["k", value, 1]),
-    ["k", null, 1, 0],
-    { id: "l", createRevision: 1, revision: 2 },
-  ];
-  for (const change of exact) assertEquals(minChangeBytes(change), bytesOf(change));
 });

@@ -4,9 +4,9 @@ import { FlowLoop } from "../../src/node/flow/flow_loop.ts";
 import { EffectLoop } from "../../src/node/effect_loop.ts";
 import type { Entry } from "../../src/store/entry.ts";
 import type { ClientRequest, ClientResponse, ClientUpdate } from "../../src/protocol/requests.ts";
-import { ChangeLog } from "../../src/node/log/change_log.ts";
+import { Journal } from "../../src/node/log/journal.ts";
 import type { PeerMessage } from "../../src/protocol/messages.ts";
-import { decodeState, encodeState, type NodeState } from "../../src/node/node_state.ts";
+import { encodeState, type NodeState } from "../../src/node/node_state.ts";
 import {
   type Announcement,
   DEFAULT_SETTINGS,
@@ -19,7 +19,6 @@ import { randomId } from "../../src/node/membership/storage_id.ts";
 import type { ReplicatedValue } from "../../src/node/replicated_value.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { EventQueue } from "../../src/sim/world/event_queue.ts";
-import { SimSegments } from "../../src/sim/world/segments.ts";
 import { utf8Bytes } from "../../src/store/limits.ts";
 import {
   decodeDatagram,
@@ -31,6 +30,8 @@ import type { Scheduler } from "./scheduler.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 import { fileOf, VirtualDisks } from "./virtual_disks.ts";
+import { ChainState } from "../../src/store/chain_state.ts";
+import { Members } from "../../src/store/members.ts";
 
 export interface ClusterOptions extends
   Partial<
@@ -62,9 +63,7 @@ export class VirtualCluster {
   nowMs = 0;
   /** A line for each save, datagram, decision, timer and answer, in order. */
   readonly trace: string[] = [];
-  readonly disks: VirtualDisks = new VirtualDisks();
-  /** The segments of each node. Writes complete at once. */
-  readonly segments: Map<string, SimSegments> = new Map();
+  readonly disks: VirtualDisks = new VirtualDisks(() => new ChainState(new Members([]), this.options.maxSessions));
   /** Every entry that any node has learned. Conflicting entries for one instance throw. */
   readonly chain: Map<number, Entry> = new Map();
   /** The final message of each node that stopped because it was removed or replaced. */
@@ -153,7 +152,8 @@ export class VirtualCluster {
         const saveMs = this.saveMsOf.get(name) ?? this.saveMs;
         const finish = () => {
           node.membership.heartbeats.saveTimes.add(saveMs);
-          this.disks.set(name, file);
+          if (journal === null) this.disks.set(name, file);
+          else journal.save(state, () => {});
           this.#record(`${name} saves ${formatState(state)}`);
           done(null);
         };
@@ -161,18 +161,12 @@ export class VirtualCluster {
         else this.schedule(saveMs, () => this.#hosts.get(name)?.loop === loop && finish());
       },
     };
-    const changeLog = node.options.logsChanges
-      ? new ChangeLog(node, stateFile, this.#segmentsOf(name), () => {})
-      : null;
-    const disk = this.disks.get(name);
-    const saved = disk === undefined ? null : decodeState(disk, { name, cluster: "test" });
-    if (saved !== null) node.restore(changeLog?.load(saved) ?? saved);
-    else this.disks.set(name, fileOf(name, wholeStateOf(node)));
+    const saved = this.disks.checkpointOf(name);
+    if (saved === null) this.disks.set(name, fileOf(name, wholeStateOf(node)));
+    const journal = node.options.logsChanges ? new Journal(node, this.disks.logOf(name), () => {}) : null;
+    if (saved !== null) node.restore(journal?.load(saved, this.disks.createChain()) ?? saved);
     const outside: Outside = {
-      send: (to, message) => {
-        this.#whenIdle(name, () => this.#transmit(name, to, message));
-        if (message.type === "fetch") changeLog?.advance();
-      },
+      send: (to, message) => this.#whenIdle(name, () => this.#transmit(name, to, message)),
       respond: (_to, response) => this.#whenIdle(name, () => this.#respond(response)),
       setTimer: (timer, delayMs, fire) => {
         const ticket = {};
@@ -192,19 +186,14 @@ export class VirtualCluster {
       },
     };
     const loop: EffectLoop = this.options.hasFlowControl?.(name)
-      ? new FlowLoop(node, changeLog ?? stateFile, outside, {
+      ? new FlowLoop(node, stateFile, outside, {
         sizeOf: (message) => utf8Bytes(encodePeerMessage(message, { cluster: "test", from: name, leaseWindowMs: 0 })),
         report: () => {},
       })
-      : new EffectLoop(node, changeLog ?? stateFile, outside);
+      : new EffectLoop(node, stateFile, outside);
     this.#hosts.set(name, { node, loop });
     this.#record(`${name} starts`);
     loop.push({ kind: "start" });
-  }
-
-  #segmentsOf(name: string): SimSegments {
-    if (!this.segments.has(name)) this.segments.set(name, new SimSegments(() => this.segments.get(name)!.complete()));
-    return this.segments.get(name)!;
   }
 
   /** Call this in a node's step, to make that take virtual time. Its effects and the next inputs wait meanwhile. */
@@ -229,7 +218,6 @@ export class VirtualCluster {
   wipe(name: string): void {
     this.crash(name);
     this.disks.delete(name);
-    this.segments.delete(name);
     this.#record(`${name} loses its disk`);
   }
 

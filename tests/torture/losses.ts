@@ -1,26 +1,19 @@
 // Decides which disk losses the cluster must tolerate: the simulator's rule, applied to real state files.
-import { loadRows } from "../../src/node/log/change_log.ts";
-import { decodeState, type NodeState, StateDamage } from "../../src/node/node_state.ts";
-import { SegmentStore } from "../../src/system/storage/segment_files.ts";
-import { newestText } from "../../src/system/storage/state_slots.ts";
+import { type NodeState, StateDamage } from "../../src/node/node_state.ts";
+import { readLatestState } from "../../src/system/storage/legacy/stored_file.ts";
+import { loadSaved } from "../support/saved_state.ts";
 import type { Cluster } from "../support/cluster.ts";
 
 /** Returns a node's saved state, or `null` if it has none. */
 export function stateOf(cluster: Cluster, name: string): NodeState | null {
-  try {
-    const newest = newestText(Deno.readFileSync(cluster.stateFile(name)));
-    return "text" in newest ? decodeState(newest.text, { name, cluster: cluster.cluster }) : null;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return null;
-    throw error;
-  }
+  return readLatestState(cluster.stateFile(name), { name, cluster: cluster.cluster }) as NodeState | null;
 }
 
 /** Returns a running node's saved state with its keys. */
 export function wholeStateOf(cluster: Cluster, name: string): NodeState {
   for (let attempt = 1;; attempt++) {
     try {
-      return loadRows(stateOf(cluster, name)!, new SegmentStore(cluster.stateFile(name)));
+      return loadSaved(cluster.stateFile(name));
     } catch (error) {
       // The node may have deleted a segment meanwhile.
       if (!(error instanceof StateDamage) || attempt === 3) throw error;

@@ -4,19 +4,21 @@ import type { Put } from "../../store/operations.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { ClientRequest, ClientResponse, ProposeRequest } from "../../protocol/requests.ts";
 import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
-import { StateStore } from "../../system/storage/state_store.ts";
+import { emptyJournal, JournalFile } from "../../system/storage/journal_file.ts";
+import { REAL_HOST } from "../../system/storage/state_store.ts";
+import { START } from "../../node/log/files.ts";
+import { encodeRecord } from "../../node/log/records.ts";
 import { decodeDatagram, encodePeerMessage, encodeResponses } from "../../protocol/wire/datagram.ts";
 import { ChainState } from "../../store/chain_state.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { Members } from "../../store/members.ts";
 
-/** Each level includes the guarantees of the previous ones. `fair` adds the complete state file. */
+/** Each level includes the guarantees of the previous ones. `fair` adds the journal. */
 const LEVELS = ["bare", "checks", "sessions", "fair"] as const;
 export type Level = typeof LEVELS[number];
 
 export const CLUSTER = "bound";
 const SENDER = { cluster: CLUSTER, from: "A", leaseWindowMs: 0 };
-const OWNER = { cluster: CLUSTER, name: "A" };
 const STORAGE_ID = "baseline";
 const PROPOSAL_ID = { number: 1, node: "A" };
 const FILE_BYTES = 2 ** 20;
@@ -35,7 +37,7 @@ type PendingRequest = readonly [request: ProposeRequest, port: number];
 export class BaselineNode {
   readonly #decode: (text: string) => { readonly message?: PeerMessage; readonly requests?: readonly ClientRequest[] };
   readonly #state: ChainState | null;
-  readonly #disk: StateStore | Deno.FsFile;
+  readonly #disk: JournalFile | Deno.FsFile;
   #waiting: PendingRequest[] = [];
   #batch: readonly PendingRequest[] = [];
   #accept: Accept | null = null;
@@ -45,8 +47,8 @@ export class BaselineNode {
     const has = (guarantee: Level) => LEVELS.indexOf(level) >= LEVELS.indexOf(guarantee);
     this.#decode = has("checks") ? (text) => decodeDatagram(text) as object : JSON.parse;
     this.#state = has("sessions") ? new ChainState(new Members([])) : null;
-    this.#disk = has("fair") ? StateStore.open(path) : Deno.openSync(path, { write: true, createNew: true });
-    if (!(this.#disk instanceof StateStore)) this.#disk.writeSync(new Uint8Array(FILE_BYTES));
+    Deno.writeFileSync(path, has("fair") ? emptyJournal() : new Uint8Array(FILE_BYTES), { createNew: true });
+    this.#disk = has("fair") ? new JournalFile(REAL_HOST, path, 1, START) : Deno.openSync(path, { write: true });
     receiveAll(socket, (bytes, { port }) => this.#receive(decoder.decode(bytes), port));
     let last: Accept | null = null;
     setInterval(() => {
@@ -114,7 +116,7 @@ export class BaselineNode {
   #save(accept: Accept): void {
     this.#accept = accept;
     const disk = this.#disk;
-    if (disk instanceof StateStore) return disk.saveState(this.#stateWith(accept), OWNER);
+    if (disk instanceof JournalFile) return disk.append(encodeRecord(this.#stateWith(accept), { chosen: [] }, null));
     disk.seekSync(0, Deno.SeekMode.Start);
     disk.writeSync(encoder.encode(JSON.stringify(accept)));
     disk.syncDataSync();

@@ -10,6 +10,7 @@ import {
   unreachable,
 } from "../../client/diagnosis/findings.ts";
 import { answersOf, membersOf, type NodeReport, reachedBy } from "../../client/diagnosis/reports.ts";
+import { MIN_MEMBERS_TO_HEAL } from "../../node/log/checkpoints.ts";
 
 export interface NodeProbe extends Inspection {
   readonly name: string;
@@ -121,10 +122,12 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
     case "damaged": {
-      // If a segment is damaged, moving the state file away is enough, because the node then starts a new segment
-      // directory.
-      const what = probe.isInSegment ? `the state file ${name}.json, not the segment,` : "the file";
-      return ["damaged_state", `${file} is damaged: ${why}`, `move ${what} away, and the others readmit it: ${start}`];
+      const next = reports.length >= MIN_MEMBERS_TO_HEAL
+        ? `start it, and it heals from the other members: ${start}`
+        : `no quorum of other members can readmit it, so use another member's state or a backup: ${
+          commandLine(`recover ${name} --from FILE`, { config: options.config })
+        }`;
+      return ["damaged_state", `${file} is damaged: ${why}`, next];
     }
     case "newer":
       return ["damaged_state", `${file} is from a later release: ${why}`, "keep the file, and install that release"];

@@ -1,9 +1,9 @@
 // Inspects a local node through the operating system: its port, lock, process, state file and segments.
 import type { Notice } from "../../client/diagnosis/findings.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
-import { type LogState, segmentNames } from "../../node/log/segment.ts";
+import { type LogState, segmentNames } from "../../node/log/files.ts";
 import { StateDamage } from "../../node/node_state.ts";
-import { osCode, osReason } from "../../system/platform/errors.ts";
+import { ignoreErrors, osCode, osReason } from "../../system/platform/errors.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
 import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { cleanUp, exists } from "../../system/storage/atomic_file.ts";
@@ -13,10 +13,10 @@ import {
   findStateFile,
   whyConversionIsNeeded,
 } from "../../system/storage/legacy/border.ts";
-import { readStoredFile } from "../../system/storage/legacy/stored_file.ts";
+import { readLatestState, readStoredFile } from "../../system/storage/legacy/stored_file.ts";
 import { ReplacementMarker } from "../../system/storage/replacement_marker.ts";
-import { largeStoreOf, readState } from "../../system/storage/saved_state.ts";
-import { SegmentStore } from "../../system/storage/segment_files.ts";
+import { largeStoreOf } from "../../system/storage/saved_state.ts";
+import { LogDirectories } from "../../system/storage/log_directory.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { quoted } from "../shared/self.ts";
 
@@ -38,8 +38,6 @@ export interface Inspection {
   readonly why: string | null;
   /** What to do with an `unconverted` state. */
   readonly advice?: string;
-  /** Whether the damage is in a segment, while the state file is intact. */
-  readonly isInSegment?: boolean;
   /** Whether the state file was written with master leases enabled. */
   readonly hasLease: boolean;
   /** Whether the state directory has no trace of the node, not even a lock file. */
@@ -64,7 +62,9 @@ export function inspectNode({ name, cluster, address, stateDir }: InspectionTarg
     ? { state: "usable", why: null, hasLease: false } as const
     : inspectState(stateDir, { name, cluster });
   const isNew = state.state === "none" && !exists(REAL_HOST, lockPath);
-  const loading = isLocked && port === "free" ? largeStoreOf(path) : null;
+  const loading = isLocked && port === "free"
+    ? largeStoreOf(ignoreErrors(() => readStoredFile(path))?.state.snapshot)
+    : null;
   return { port, isLocked, process, isNew, loading, ...state };
 }
 
@@ -133,17 +133,15 @@ function processOf(lockPath: string): Inspection["process"] {
 function inspectState(
   stateDir: string,
   owner: { name: string; cluster: string },
-): Pick<Inspection, "state" | "why" | "advice" | "isInSegment" | "hasLease" | "unreadSegments" | "replacement"> {
+): Pick<Inspection, "state" | "why" | "advice" | "hasLease" | "unreadSegments" | "replacement"> {
   const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
-  let isDecoded = false;
   try {
     const path = findStateFile(stateDir, owner);
-    const state = readStoredFile(path, owner)?.state;
-    if (state === undefined) return unusable("none", null);
+    const state = readLatestState(path, owner);
+    if (state === null) return unusable("none", null);
     const { leaseWindowMs, log, memory } = state;
-    isDecoded = true;
     const isAtUsualPath = path === statePath(stateDir, owner.cluster, owner.name);
-    const why = isAtUsualPath ? whyConversionIsNeeded(state, new SegmentStore(path)) : AT_FORMAT_1_PATH;
+    const why = isAtUsualPath ? whyConversionIsNeeded(state, new LogDirectories(path)) : AT_FORMAT_1_PATH;
     if (why !== null) return { ...unusable("unconverted", why), advice: conversionAdvice(path, owner.name) };
     const unreadSegments = log ? checkSegments(path, log) : 0;
     const marker = new ReplacementMarker({ path, machine: REAL_HOST }, memory);
@@ -152,7 +150,6 @@ function inspectState(
     return { state: "usable", why: null, hasLease: leaseWindowMs > 0, unreadSegments, ...replaced };
   } catch (error) {
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));
-    if (isDecoded) return { ...unusable("damaged", error.message), isInSegment: true };
     return unusable(error.kind, error.message);
   }
 }
@@ -164,7 +161,7 @@ const READ_MS = 400;
  * Looks for every segment, and verifies as many as time allows. Returns how many were not read. Throws `StateDamage`.
  */
 export function checkSegments(statePath: string, log: LogState, readMs: number = READ_MS): number {
-  const store = new SegmentStore(statePath);
+  const store = new LogDirectories(statePath);
   const untilMs = performance.now() + readMs;
   let unread = 0;
   for (const name of segmentNames(log)) {
@@ -179,10 +176,10 @@ export function checkSegments(statePath: string, log: LogState, readMs: number =
 /** Reports the node's segment directories that its state file does not name. */
 export function leftoversOf(name: string, statePath: string, isRunning: boolean): Notice[] {
   try {
-    const state = readState(statePath)?.state;
+    const state = readStoredFile(statePath)?.state;
     // Until its first log is saved, a running node may fill a directory that the file does not name yet.
     if (isRunning && state?.log === undefined) return [];
-    return new SegmentStore(statePath).otherDirectories(state?.log?.directory ?? state?.memory ?? "").map((path) => {
+    return new LogDirectories(statePath).otherDirectories(state?.log?.directory ?? state?.memory ?? "").map((path) => {
       const text = `${path} (${formatBytes(sizeOf(path))}) holds the keys of an earlier state file of node ${name}`;
       const next = `unless you still want to recover from that file, delete it: rm -r ${quoted(path)}`;
       return { kind: "unused_segments", node: name, text, next };

@@ -1,7 +1,8 @@
 // Chooses the data for a recovery, and describes what it has and what it may lack.
 import type { WorkCounts } from "../../backup/restored_work.ts";
 import { machine } from "../../machine/machine.ts";
-import { StateDamage } from "../../node/node_state.ts";
+import { loadState } from "../../node/log/replay.ts";
+import { type NodeState, StateDamage } from "../../node/node_state.ts";
 import { loadComposition } from "../../server/user_code/node_file.ts";
 import { MachineState } from "../../machine/run/machine_state.ts";
 import { Members } from "../../store/members.ts";
@@ -84,8 +85,9 @@ function differ(a: string | undefined, b: string | undefined): boolean {
 
 function fromFiles(files: readonly FoundFile[], options: SourceOptions): Source {
   const newest = newestState(files);
-  const { file: { path, state, segments }, vote, missing } = newest;
+  const { file: { path, checkpoint, segments }, vote, missing } = newest;
   try {
+    const state = checkpoint.log?.journal ? loadState(checkpoint as NodeState, segments).state : checkpoint;
     const { instanceNumber } = state;
     let work: WorkCounts | undefined;
     const survivor = convert(state, vote, segments, {

@@ -1,12 +1,12 @@
-import type { Segment } from "../../node/log/segment.ts";
+import type { Segment } from "../../node/log/files.ts";
 import { DEFAULT_SIZES } from "../../node/sizes.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { ChainState } from "../../store/chain_state.ts";
-import { type Cursor, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
+import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../../store/limits.ts";
 import { Members } from "../../store/members.ts";
 import { revisionAt, type Row } from "../../store/steps.ts";
-import { segmentOfPage, type Survivor } from "../../system/storage/recovery.ts";
+import { segmentOfRows, type Survivor } from "../../system/storage/recovery.ts";
 import { firstMachineItem, headerProblem, machineOf, withoutIndexRows } from "../../backup/machine_header.ts";
 import { type Backup, type Item, quotaFor, type ReadOptions } from "../../backup/item.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../../store/rows/row.ts";
@@ -68,21 +68,18 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   return { ...origin, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
 }
 
-/** Yields one sweep of pages, without changes. */
+/** Yields the pages of a checkpoint. */
 function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<Segment, void> {
   const revision = revisionAt(instanceNumber);
-  let cursor: Cursor = "";
   let rows: Row[] = [];
   let weight = 0;
-  const cut = (next: Cursor): Segment => {
-    const segment = segmentOfPage({ cursor, next, rows, leases: [] }, weight);
-    [cursor, rows, weight] = [next, [], 0];
-    return segment;
-  };
   for (const item of items) {
-    if (weight >= 2 * DEFAULT_SIZES.segment) yield cut(`k${item.key}`);
+    if (weight >= 2 * DEFAULT_SIZES.segment) {
+      yield segmentOfRows(rows);
+      [rows, weight] = [[], 0];
+    }
     rows.push(createRow(item.key, item.value, revision, revision, pickContent(item)));
     weight += item.key.length + item.value.length + OVERHEAD_BYTES;
   }
-  yield cut("");
+  yield segmentOfRows(rows);
 }

@@ -6,7 +6,7 @@ import type { Backup, OnProgress } from "../../backup/item.ts";
 import { layoutOf, withoutBuilds } from "../../backup/machine_header.ts";
 import type { WorkCounts } from "../../backup/restored_work.ts";
 import { parseLayout } from "../../machine/deploys/layout.ts";
-import { segmentNames } from "../../node/log/segment.ts";
+import { segmentNames } from "../../node/log/files.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { MAX_FILE_BYTES } from "../../system/config/text_file.ts";
@@ -15,17 +15,20 @@ import { dirname, join } from "../../system/platform/paths.ts";
 import { absentAsNull, exists } from "../../system/storage/atomic_file.ts";
 import { findStateFile } from "../../system/storage/legacy/border.ts";
 import { newestFirst } from "../../system/storage/legacy/newest_state.ts";
-import { readStoredFile } from "../../system/storage/legacy/stored_file.ts";
-import type { StoredFile } from "../../system/storage/legacy/stored_state.ts";
+import { latestState, readStoredFile } from "../../system/storage/legacy/stored_file.ts";
+import type { StoredFile, StoredState } from "../../system/storage/legacy/stored_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
-import { segmentDirectory, SegmentStore } from "../../system/storage/segment_files.ts";
+import { LogDirectories, logDirectory } from "../../system/storage/log_directory.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { recoveredWork } from "./recovered_work.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
 export interface FoundFile extends StoredFile {
   readonly path: string;
-  readonly segments: SegmentStore;
+  /** The content of the file itself. `state` includes its journals, unless they have the given damage. */
+  readonly checkpoint: StoredState;
+  readonly journalDamage: string | null;
+  readonly segments: LogDirectories;
 }
 
 export interface FoundBackup extends Survivor, Disposable {
@@ -73,9 +76,9 @@ export function isIntact(found: FoundFile, search: Search): boolean {
   return damage === null;
 }
 
-function damageOf({ path, state: { log }, segments }: FoundFile, { onProgress }: Search): string | null {
+function damageOf({ path, state: { log }, journalDamage, segments }: FoundFile, { onProgress }: Search): string | null {
   if (log === undefined) return null;
-  const damage = unlessDamaged(path, () => {
+  const damage = journalDamage ?? unlessDamaged(path, () => {
     for (const [index, name] of segmentNames(log).entries()) {
       segments.read(log.directory, name);
       onProgress("checking", index + 1, log.next - log.first);
@@ -161,8 +164,11 @@ function stateAt(path: string, { stateDir }: Search): FoundFile | string {
 /** The segments are read from beside the first of `statePaths` that has their directory. */
 function withSegments(path: string, file: StoredFile, statePaths: readonly string[]): FoundFile {
   const { log } = file.state;
-  const home = log && statePaths.find((at) => exists(REAL_HOST, segmentDirectory(at, log.directory)));
-  return { path, ...file, segments: new SegmentStore(home ?? statePaths[0]!) };
+  const home = log && statePaths.find((at) => exists(REAL_HOST, logDirectory(at, log.directory)));
+  const segments = new LogDirectories(home ?? statePaths[0]!);
+  const state = unlessDamaged(path, () => latestState(file.state, segments));
+  const found = { ...file, path, checkpoint: file.state, segments };
+  return typeof state === "string" ? { ...found, journalDamage: state } : { ...found, state, journalDamage: null };
 }
 
 /** Returns the result of reading a state, or how that is damaged. Throws if it is unusable for another reason. */

@@ -5,6 +5,7 @@ import { NetworkError } from "../../system/platform/errors.ts";
 import { join } from "../../system/platform/paths.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
+import { LogDirectories } from "../../system/storage/log_directory.ts";
 import { statePath } from "../../system/storage/state_store.ts";
 import { linesOf, signalChild } from "./child.ts";
 import { selfCommand } from "./self.ts";
@@ -78,7 +79,9 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   deleteState(name: string): void {
-    absentAsNull(() => Deno.removeSync(statePath(this.directory, this.cluster, name)));
+    const path = statePath(this.directory, this.cluster, name);
+    absentAsNull(() => Deno.removeSync(path));
+    for (const log of new LogDirectories(path).otherDirectories("")) Deno.removeSync(log, { recursive: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

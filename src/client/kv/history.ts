@@ -1,4 +1,4 @@
-// Reads the earlier values of one key from the nodes' change logs.
+// Reads the earlier values of one key from the nodes' histories.
 import { changeBytes, type KeyChange, OVERHEAD_BYTES } from "../../store/rows/changes.ts";
 import { POSITIONS, revisionAt, revisionOf } from "../../store/steps.ts";
 import type { PaxosClient } from "../client.ts";

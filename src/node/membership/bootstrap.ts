@@ -43,6 +43,7 @@ export class Bootstrap {
   #firstInstance: number;
   /** The initial members whose state files were created together with this node's; empty otherwise. */
   #siblings: readonly InitialMember[] = [];
+  #replacesDamage = false;
   #startedAtMs = Infinity;
   /** The cluster ID in this node's last heartbeats. */
   #reportedId: string | undefined;
@@ -59,13 +60,15 @@ export class Bootstrap {
 
   /** Returns what an empty node must save. */
   save(): NonNullable<NodeState["bootstrap"]> {
-    return { firstInstance: this.#firstInstance, siblings: this.#siblings };
+    const saved = { firstInstance: this.#firstInstance, siblings: this.#siblings };
+    return this.#replacesDamage ? { ...saved, replacesDamage: true } : saved;
   }
 
   restore({ bootstrap }: NodeState): void {
     if (bootstrap === undefined) return;
     const { founders } = this.node.options;
-    const { firstInstance, siblings } = bootstrap;
+    const { firstInstance, siblings, replacesDamage = false } = bootstrap;
+    this.#replacesDamage = replacesDamage;
     const isAsConfigured = siblings.length === founders.size &&
       siblings.every(({ name, address }) => founders.get(name) === address);
     this.#firstInstance = firstInstance;
@@ -160,7 +163,7 @@ export class Bootstrap {
 
   get #takesPart(): boolean {
     const { name, options: { founders, join }, replication: { transfer }, state: { clusterId } } = this.node;
-    return clusterId === undefined && transfer.stage === null && !join && founders.has(name);
+    return clusterId === undefined && transfer.stage === null && !join && !this.#replacesDamage && founders.has(name);
   }
 
   /** The initial members that the configuration names. */
@@ -175,6 +178,15 @@ export class Bootstrap {
     const joining = peers.filter((peer) => !silent.includes(peer) && !this.heartbeats.of(peer)!.founders);
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     const start = `node ${name} has no state, and waits`;
+    if (this.#replacesDamage) {
+      const next = "start the other members; if no majority has an intact state, run `paxos recover` on one that has";
+      return diagnostic(
+        "waiting",
+        name,
+        `node ${name} had a damaged state, and waits to be readmitted${missing}`,
+        next,
+      );
+    }
     if (!this.#takesPart) return diagnostic("waiting", name, `${start} to be admitted${missing}`);
     // A silent peer may have the data of an earlier cluster, so removing `join` is not suggested until all have
     // answered.

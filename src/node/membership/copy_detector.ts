@@ -63,10 +63,15 @@ export class CopyDetector {
     this.#ownMove = move;
   }
 
-  /** Takes the next start number. Its random fraction orders two starts from the same file. */
+  /**
+   * Takes the next start number. Its random fraction orders two starts from the same file. The file of the previous
+   * release keeps its number, because saving a new one would convert it.
+   */
   start(): void {
-    const { env, options } = this.node;
-    if (this.#isEnabled && options.recalls) this.#start = Math.floor(this.#start) + 1 + env.random();
+    const { env, options, state } = this.node;
+    if (this.#isEnabled && options.recalls && !state.awaitsUpgrade) {
+      this.#start = Math.floor(this.#start) + 1 + env.random();
+    }
   }
 
   /** Whether this storage ID is listed at another address, and must not vote before that changes. */

@@ -21,7 +21,7 @@ const COST = {
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */
   diskCopies: 2,
-  /** The state file and the history, whatever the quota. */
+  /** The journals and the history, whatever the quota. */
   baseDiskBytes: WORKING_BYTES + 50_000_000,
 } as const;
 

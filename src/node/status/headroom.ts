@@ -1,17 +1,15 @@
 // Computes from a host's measurements how much weight its store may still gain. The section "When room runs out" in
 // hosts.md repeats the main factors.
-import { historyWeightOf, MIN_HISTORY_BYTES } from "../../store/limits.ts";
+import { DISK_BYTES_PER_KEY } from "../log/checkpoints.ts";
 
 /**
- * Disk space per byte of the store: segments hold up to twice the store before compaction catches up, and each has two
- * copies.
+ * Disk space per byte of the store: two checkpoints while one replaces the other, and as much again for the journals
+ * and the history, or for the second copies of a node without peers.
  */
 const DISK_PER_BYTE = 4;
-/** The space for a row's revisions, which the size of the store leaves out. */
-const DISK_BYTES_PER_KEY = 20;
-/** SpaceGuard for the state file, its successor and the segments that are being written, with the largest values. */
+/** Space for the state file, its successor and the journals, with the largest values. */
 export const WORKING_BYTES = 80_000_000;
-/** A small disk sets this fraction aside instead. Its node keeps the state file small. */
+/** A small disk sets this fraction aside instead. Its node keeps the journals short. */
 export const WORKING_SHARE = 0.65;
 /** The working space that repeated overwrites were measured to need, which depends on the size of the largest value. */
 const LEAST_WORKING = { bytes: 5_000_000, perValueByte: 22 };
@@ -52,24 +50,12 @@ export interface DiskSpace {
   readonly freeBytes: number;
   /** The size of all files of the node, except its reserve. */
   readonly ownBytes: number;
-  readonly stateFileBytes: number;
 }
 
 /** The live heap at a moment when the store had this weight. */
 export interface HeapSample {
   readonly liveBytes: number;
   readonly weight: number;
-}
-
-function segmentSpace({ freeBytes, ownBytes, stateFileBytes }: DiskSpace): number {
-  const limit = freeBytes + ownBytes;
-  const working = Math.min(WORKING_BYTES, WORKING_SHARE * limit);
-  return Math.max(limit - Math.max(working, stateFileBytes + working / 2), 0);
-}
-
-/** Returns the limit on `sizes.kept` for a store of this size. A segment has two copies of its content. */
-export function keptOnDisk(disk: DiskSpace, bytes: number): number {
-  return segmentSpace(disk) / 2 / (historyWeightOf(bytes) / MIN_HISTORY_BYTES);
 }
 
 /**
@@ -80,7 +66,8 @@ export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number, longes
   const revisions = DISK_BYTES_PER_KEY * keys;
   const working = LEAST_WORKING.bytes + LEAST_WORKING.perValueByte * longestValue;
   const small = Math.min((limit - working) / DISK_PER_BYTE - revisions, MAX_STORE_SHARE * limit);
-  const spare = Math.max(segmentSpace(disk) / DISK_PER_BYTE - revisions, small) - bytes;
+  const large = (limit - Math.min(WORKING_BYTES, WORKING_SHARE * limit)) / DISK_PER_BYTE - revisions;
+  const spare = Math.max(large, small) - bytes;
   return disk.freeBytes < Math.min(MIN_FREE_BYTES, disk.ownBytes / 20) ? Math.min(spare, 0) : spare;
 }
 

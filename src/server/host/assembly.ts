@@ -1,6 +1,6 @@
 // Builds a server's parts from its configuration.
 import type { PeerMessage } from "../../protocol/messages.ts";
-import type { Owner } from "../../node/node_state.ts";
+import type { NodeState, Owner } from "../../node/node_state.ts";
 import type { NodeOptions } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Replicable } from "../../machine/program.ts";
@@ -14,7 +14,7 @@ import { type ClusterConfiguration, nodeAddress } from "../../system/config/conf
 import { bindSocket, type DatagramSocket } from "../../system/net/datagram_socket.ts";
 import { Drops } from "./drops.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { findStateFile, openStateStore } from "../../system/storage/legacy/border.ts";
+import { findStateFile, openStateStore, readCheckpoint } from "../../system/storage/legacy/border.ts";
 import { Listener } from "../../system/net/listener.ts";
 import type { NodeLog } from "./log.ts";
 import { Messenger } from "./messenger.ts";
@@ -23,7 +23,6 @@ import { NONE } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
 import { claimState } from "./project_file.ts";
-import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { createSiblingFiles } from "../../system/storage/sibling_files.ts";
 import { statePath, type StateStore } from "../../system/storage/state_store.ts";
 import type { FatalCalls } from "./fatal_calls.ts";
@@ -31,13 +30,13 @@ import type { StatusResult } from "../../protocol/requests.ts";
 import { isFlowMessage } from "../../protocol/chunks.ts";
 import { VERSION } from "../../version.ts";
 import { Timers } from "../../system/platform/timers.ts";
+import { loadSavedState } from "./state_loader.ts";
 import { StateSaver } from "./state_saver.ts";
 import { recordExhausted } from "../../node/status/recent_refusals.ts";
 import { CapacityMonitor } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../../node/sizes.ts";
-import { sleep } from "../../system/platform/steady_timers.ts";
 import { acquire } from "../../system/platform/resources.ts";
 import { sourceHash } from "./source_hash.ts";
 import process from "node:process";
@@ -178,26 +177,20 @@ async function build(options: ServerOptions, resources: AsyncDisposableStack): P
     createSiblingFiles({ stateDir: options.stateDir, cluster, founders, empty, machine: options.machine });
   }
   const store = openStateStore(options.stateDir, owner, options.machine);
-  const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  const saver = resources.adopt(new StateSaver(node, store, owner, warn), (saver) => saver.close());
   if (options.project !== undefined) claimState(path, options.project);
-  const large = largeStoreOf(path);
-  if (large !== null) {
-    log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });
-    // Loading blocks the event loop, so the log needs a turn first.
-    await sleep(0);
-  }
-  const state = saver.load(options.join === true);
+  const read = (): NodeState | null => readCheckpoint(store, owner);
+  const state = await loadSavedState({ node, saver, log, readCheckpoint: read, joins: options.join === true });
   const refusal = state && node.membership.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
-  saver.watchReserve(warn);
   await saver.saveAtStartup();
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
   monitor.isEmbedded = options.isEmbedded === true;
   monitor.withOtherProtocol = withOtherProtocol;
-  const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog, saver.segments);
+  const gauge: HostGauge = new HostGauge(node.state, sizes, saver.files, saver.journal);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
   for (const { text } of keptStateTroubles(name, store)) warn(text);

@@ -1,6 +1,6 @@
 import { statfsSync } from "node:fs";
 import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo } from "node:v8";
-import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
+import type { Sizes } from "../../node/sizes.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { dirname } from "../../system/platform/paths.ts";
 import { platform } from "../../system/platform/platform.ts";
@@ -13,7 +13,6 @@ import {
   type HeapSample,
   INDEXING_ALLOWANCE,
   indexWeight,
-  keptOnDisk,
   spareInHeap,
   spareInMemory,
   spareOnDisk,
@@ -21,12 +20,11 @@ import {
 } from "../../node/status/headroom.ts";
 import type { MachineState } from "../../machine/run/machine_state.ts";
 import type { Draft } from "../../common/draft.ts";
-import { COPIES } from "../../node/log/state_copies.ts";
-import { slotBytesFor } from "../../system/storage/state_log.ts";
 import { OwnFiles } from "../../system/storage/disk_space.ts";
-import { segmentDirectory, type SegmentStore } from "../../system/storage/segment_files.ts";
-import type { StateStore } from "../../system/storage/state_store.ts";
+import { logDirectory } from "../../system/storage/log_directory.ts";
+import type { LogStore } from "../../system/storage/log_store.ts";
 import { memoryLimit } from "./memory_limit.ts";
+import { checkpointBytesOf } from "../../node/log/checkpoints.ts";
 
 /**
  * The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js has
@@ -49,12 +47,9 @@ const AMPLE_BYTES = 1_000_000_000;
  */
 const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
 /**
- * With less free space, new segments wait for the deletion of old ones. This much holds the segments of the largest
- * entry.
+ * Saving an entry may take this many times its size: two copies in the journal, and two padded ones in a state file.
  */
-const WANTED_FREE_BYTES = 20_000_000;
-/** The weight of the segments for the largest value: its change, and a page of twice that size. */
-const OVERWRITE_WEIGHT = 3_300_000;
+const DISK_PER_ENTRY_BYTE = 6;
 
 /** After a longer pause between two checks, another computation of indexes has begun. */
 const INDEXING_GAP_MS = 10_000;
@@ -100,15 +95,14 @@ export class HostGauge {
     this.#collections.register({}, null);
   });
 
-  /** `sizes` are those of the node, `log` names the directory of its segments, and `segments` deletes them. */
+  /** `sizes` are those of the node, and `log` names the directory of its files. */
   constructor(
     private readonly state: MachineState,
     private readonly sizes: Draft<Sizes>,
-    private readonly store: StateStore,
+    private readonly store: Pick<LogStore, "machine" | "statePath" | "savesSpace">,
     private readonly log: { readonly directory: string },
-    private readonly segments: Pick<SegmentStore, "deletingBytes" | "missingBytes">,
   ) {
-    this.#files = new OwnFiles(store.machine, store.path);
+    this.#files = new OwnFiles(store.machine, store.statePath);
     this.#collections.register({}, null);
   }
 
@@ -123,9 +117,14 @@ export class HostGauge {
   freeSpace(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const disk = this.#disk;
-    const { weight } = this.state.contents;
     if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
-    return { resource, spareWeight, entryBytes: largestEntry(disk, weight, this.segments.deletingBytes()) };
+    // The next checkpoint must still fit, because only that frees the space of the journal.
+    const spareBytes = disk.freeBytes - checkpointBytesOf(this.state.contents);
+    return {
+      resource,
+      spareWeight,
+      entryBytes: ENTRY_STEPS.find((bytes) => DISK_PER_ENTRY_BYTE * bytes <= spareBytes) ?? 0,
+    };
   }
 
   hasMemoryForIndexes(): boolean {
@@ -189,19 +188,16 @@ export class HostGauge {
   }
 
   #measureDisk(): DiskSpace | null {
-    const { store, sizes, state } = this;
-    const found = queryIfPermitted("statfs", () => statfsSync(dirname(store.path)));
+    const { store, sizes } = this;
+    const found = queryIfPermitted("statfs", () => statfsSync(dirname(store.statePath)));
     // Some virtual file systems report no size.
     if (!found?.blocks) return this.#disk = null;
-    this.#blockBytes ??= blockBytesOf(dirname(store.path)) ?? found.bsize;
+    this.#blockBytes ??= blockBytesOf(dirname(store.statePath)) ?? found.bsize;
     this.#freeBytes = found.bavail * this.#blockBytes;
-    const disk = this.#files.measure(segmentDirectory(store.path, this.log.directory), this.#freeBytes);
-    // On a nearly full disk, give up speed and history first. The state file holds four copies of the tail, so the tail
-    // is shortened too.
-    store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
-    sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
-    sizes.kept = keptWeight(disk, state.contents.bytes);
-    this.segments.missingBytes = Math.max(WANTED_FREE_BYTES - disk.freeBytes, 0);
+    const disk = this.#files.measure(logDirectory(store.statePath, this.log.directory), this.#freeBytes);
+    store.savesSpace = disk.freeBytes < WORKING_BYTES;
+    // A checkpoint may use the space of a reserve that has been released.
+    sizes.disk = { freeBytes: this.#freeBytes, ownBytes: disk.ownBytes };
     return this.#disk = disk;
   }
 }
@@ -213,35 +209,6 @@ export class HostGauge {
  */
 export function leastYoungBytes(newSpace: Pick<HeapSpaceInfo, "space_size" | "space_available_size">): number {
   return newSpace.space_available_size < FULL_NEW_SPACE_BYTES ? 0 : 1.5 * newSpace.space_size;
-}
-
-/**
- * Returns `sizes.kept` for a store of this size. A save drops segments down to this weight, and those of its entry come
- * on top. The history leaves space for them, because the working space must be free again for the next entry.
- */
-export function keptWeight(disk: DiskSpace, bytes: number): number {
-  const weight = keptOnDisk(disk, bytes) - Math.min(2 * bytes, OVERWRITE_WEIGHT);
-  return Math.min(Math.max(weight, 0), DEFAULT_SIZES.kept);
-}
-
-/**
- * `deletingBytes` is the size of the segments that are being deleted. New segments wait for that space, but the state
- * file does not.
- */
-export function largestEntry(disk: DiskSpace, storeWeight: number, deletingBytes = 0): number {
-  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk, deletingBytes) <= disk.freeBytes) ?? 0;
-}
-
-/**
- * Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with
- * its page.
- */
-function workingBytes(entryBytes: number, storeWeight: number, disk: DiskSpace, deletingBytes: number): number {
-  const { segment } = DEFAULT_SIZES;
-  const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
-  const changes = Math.max(entryBytes, segment);
-  const page = Math.min(storeWeight + entryBytes, 2 * changes);
-  return (fileBytes > disk.stateFileBytes ? fileBytes : 0) + Math.max(2 * (changes + page) - deletingBytes, 0);
 }
 
 /**

@@ -1,75 +1,68 @@
-import { ChangeLog, type LoggedNode } from "../../node/log/change_log.ts";
-import type { NodeState, Owner } from "../../node/node_state.ts";
-import type { Store } from "../../node/ports.ts";
-import { savedState } from "../../system/storage/saved_state.ts";
-import { SegmentStore } from "../../system/storage/segment_files.ts";
-import type { StateStore } from "../../system/storage/state_store.ts";
+import { Journal, type LoggedNode } from "../../node/log/journal.ts";
+import { type NodeState, type Owner, sameState } from "../../node/node_state.ts";
 import { asError } from "../../system/platform/errors.ts";
+import { LogStore } from "../../system/storage/log_store.ts";
+import type { StateStore } from "../../system/storage/state_store.ts";
+import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 
-/** Saves the state of a node in its state file and its segments. */
+/** Saves the state of a node in its journal, and keeps its files intact. */
 export class StateSaver {
-  readonly changeLog: ChangeLog;
-  readonly segments: SegmentStore;
-  /** Runs what follows a background write, which may be a step of the node. */
-  resume: (run: () => void) => void = (run) => run();
+  readonly journal: Journal;
+  readonly files: LogStore;
   /** Called if a background write fails while no save waits for it. */
   failed: (error: Error) => void = () => {};
   /** Called between steps, after the free space on a nearly full disk has changed. */
   spaceChanged: () => void = () => {};
   #isSpaceChangeQueued = false;
+  /** The state that the previous release has saved, as long as its files are unchanged. */
+  #original: NodeState | null = null;
+  /** The damaged file that was last reported. */
+  #damagedPath: string | null = null;
 
   /** Takes over the store, which `close` closes. */
   constructor(
     private readonly node: LoggedNode & { save(): NodeState },
-    private readonly store: StateStore,
-    private readonly owner: Owner,
+    readonly store: StateStore,
+    readonly owner: Owner,
+    private readonly warn: (text: string) => void,
   ) {
-    const segments = this.segments = new SegmentStore(store.path, store.machine);
-    const stateFile: Store = {
-      save(state, done) {
-        try {
-          store.saveState(state, owner);
-        } catch (error) {
-          return done(asError(error));
-        }
-        done(null);
-      },
+    const files = this.files = new LogStore(store, owner);
+    this.journal = new Journal(node, files, (error) => this.failed(error));
+    files.reserveDescriptor();
+    files.spaceChanged = () => this.#queueSpaceChange();
+    // Until the server takes over, nothing else catches a failure of what follows a background write.
+    files.resume = (run) => {
+      try {
+        run();
+      } catch (error) {
+        this.failed(asError(error));
+      }
     };
-    this.changeLog = new ChangeLog(node, stateFile, {
-      read: (...given) => segments.read(...given),
-      remove: (...given) => {
-        segments.remove(...given);
-        if (store.savesSpace) this.#queueSpaceChange();
-      },
-      list: (directory) => segments.list(directory),
-      keepOnly: (...given) => segments.keepOnly(...given),
-      write: (directory, name, segment, done) =>
-        segments.write(directory, name, segment, (error) => {
-          if (store.savesSpace && error === null) this.#queueSpaceChange();
-          this.resume(() => done(error));
-        }),
-    }, (error) => this.failed(error));
+    files.reserveReleased = () => {
+      warn(
+        `the disk of ${store.path} is full, so node ${owner.name} has deleted its reserve file to go on; ` +
+          "free disk space now, because the node stops if the disk fills again",
+      );
+      files.savesSpace = true;
+      this.#queueSpaceChange();
+    };
+  }
+
+  /** Returns the last saved state with its keys. Throws `StateDamage`. */
+  load(checkpoint: NodeState): NodeState {
+    const state = this.journal.load(checkpoint);
+    if (state.snapshot.version < PROTOCOL_VERSION) this.#original = state;
+    return state;
   }
 
   /**
-   * Returns the saved state with its keys; `null` if the node starts from nothing. Throws a `ReportedError` if it
-   * cannot be used.
+   * Saves the state that the node has just returned. The files of the previous release are converted only once the node
+   * has something to remember, which takes a majority of upgraded nodes. Until then it can go back.
    */
-  load(joins: boolean): NodeState | null {
-    this.segments.reserveDescriptor();
-    return savedState(this.store, this.owner, joins, this.changeLog);
-  }
-
-  /** Reports each release of the reserve file from now on. */
-  watchReserve(warn: (text: string) => void): void {
-    this.store.reserveReleased = this.segments.reserveReleased = () => {
-      warn(
-        `the disk of ${this.store.path} is full, so node ${this.owner.name} has deleted its reserve file to go on; ` +
-          "free disk space now, because the node stops if the disk fills again",
-      );
-      this.store.savesSpace = true;
-      this.#queueSpaceChange();
-    };
+  save(state: NodeState, done: (error: Error | null) => void): void {
+    if (this.#original !== null && addsNothing(state, this.#original)) return done(null);
+    this.#original = null;
+    this.journal.save(state, done);
   }
 
   /** A save may be in progress and may delete many segments, so this reports one change after it has returned. */
@@ -83,47 +76,56 @@ export class StateSaver {
   }
 
   /**
-   * Returns a notice for each segment directory of another state file. These are never deleted: the operator may have
-   * kept that file.
+   * Returns a notice for each log directory of another state file. These are never deleted: the operator may have kept
+   * that file.
    */
   notices(): string[] {
-    return this.segments.otherDirectories(this.changeLog.directory).map((path) =>
+    return this.files.otherDirectories(this.journal.directory).map((path) =>
       `${path} holds the keys of an earlier state file of node ${this.owner.name}, and is not in use: ` +
       "delete it unless you have kept that file"
     );
   }
 
-  /** Checks a bounded part of the files. Throws a `StateError` if the node could not start from them. */
-  verify(): void {
-    this.store.verify();
-    this.segments.verify();
+  /**
+   * Checks a bounded part of the files, and begins a checkpoint if one is due, which replaces any that is damaged.
+   * Throws a `StateError` if the state file or its directory is gone.
+   */
+  maintain(): void {
+    const path = this.store.looksIntact() ? this.files.findDamage() : this.store.path;
+    if (path !== null) {
+      if (path !== this.#damagedPath) {
+        this.warn(`${path} is damaged, so node ${this.owner.name} writes its files again from memory; check its disk`);
+      }
+      this.#damagedPath = path;
+      this.journal.repair();
+    }
+    if (this.journal.isCheckpointDue) this.save(this.node.save(), (error) => error && this.failed(error));
   }
 
   /** Saves the node's present state. Call it while no effect loop runs. */
   saveAtStartup(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.failed = reject;
-      this.changeLog.save(this.node.save(), (error) => error === null ? resolve() : reject(error));
+      this.save(this.node.save(), (error) => error === null ? resolve() : reject(error));
     });
   }
 
-  /**
-   * Saves the node's last state, or throws. Skips the save if it would have to wait, because the peers know everything
-   * that is unsaved.
-   */
+  /** Saves the node's last state, unless that would have to wait. The peers know everything that is unsaved. */
   saveAtShutdown(): void {
-    if (!this.changeLog.isReady) return;
-    this.changeLog.save(this.node.save(), (error) => {
-      this.changeLog.stop();
-      if (error !== null) throw error;
-    });
+    this.save(this.node.save(), () => {});
+    this.journal.stop();
   }
 
   /** Releases the lock once nothing writes any more. */
   async close(): Promise<void> {
-    this.changeLog.stop();
-    await this.segments.close();
-    await this.store.idle();
+    this.journal.stop();
+    await this.files.close();
     this.store.close();
   }
+}
+
+/** Returns whether a node that restarted from `saved` would keep every promise of `state`. */
+function addsNothing(state: NodeState, saved: NodeState): boolean {
+  const leaseWindowMs = Math.max(state.leaseWindowMs, saved.leaseWindowMs);
+  return sameState({ ...state, snapshot: saved.snapshot, leaseWindowMs }, saved);
 }

@@ -37,7 +37,7 @@ const RESOURCES = {
   download_bytes: { limit: 4_000_000, what: "memory for downloads", next: FIND_STALL },
   /** Each streamed list holds one page. */
   lists: { limit: 32, what: "room for large lists", next: FIND_STALL },
-  /** Each read of `/history` scans a whole change log, and may hold megabytes. */
+  /** Each read of `/history` scans the whole history, and may hold megabytes. */
   histories: { limit: 8, what: "room for reads of /history", next: FIND_LEAK },
   /**
    * Readers of `/events` who may see values have their own pool, so that those who get redacted events cannot use up

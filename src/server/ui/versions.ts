@@ -43,7 +43,7 @@ export class SelectedKey {
   }
 
   /**
-   * The node scans its change log for each request, so requests for a busy key are spaced to take at most a twentieth
+   * The node scans its history for each request, so requests for a busy key are spaced to take at most a twentieth
    * of its time.
    */
   async readHistory(): Promise<void> {

@@ -7,7 +7,6 @@ import { compareProposalIds, sameProposalId } from "../../paxos/instance/proposa
 import type { Selection } from "../../machine/run/commands/command_runner.ts";
 import type { Update } from "../../store/operations.ts";
 import { withParts } from "../world/with_parts.ts";
-import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { type BugDefinition, causing, PLAIN, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";
 
@@ -59,13 +58,6 @@ class IgnoresCorruptionHost extends Host {
     this.disk.durable = encodeState({ ...decodeState(beforeRot, this.owner), acceptor: EMPTY_ACCEPTOR }, this.owner);
     this.disk.beforeRot = null;
     return super.load(this.disk.durable);
-  }
-}
-
-/** Writes one copy per save, so the fallback copy holds the previous state. */
-class SingleCopyHost extends Host {
-  protected override createDisk(): SimDisk {
-    return new SimDisk((save) => [save % 2]);
   }
 }
 
@@ -176,15 +168,6 @@ export const DISK_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ruleRef: "S6",
     source: "Alagappan and others, Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018",
     ...withChange({ hostClass: IgnoresCorruptionHost, tolerates: ["promises", "chain", "exactly-once"] }),
-  },
-  {
-    // A and B accept x. B loses power, and the newest copy of its state is damaged. It takes the one before, and has
-    // forgotten x.
-    name: "one-copy-per-save",
-    rule: "each save writes two copies, so a power cut and one damaged copy lose no vote",
-    ruleRef: "S10",
-    source: "Alagappan and others, Protocol-Aware Recovery for Consensus-Based Storage, FAST 2018",
-    ...withChange({ hostClass: SingleCopyHost, tolerates: ["promises", "chain", "exactly-once"] }),
   },
   {
     // A and B accept x, but B has answered before its save was durable, and crashes. It comes back without x.

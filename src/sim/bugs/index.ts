@@ -3,7 +3,7 @@ import { BATCH_BUGS } from "./batches.ts";
 import { BOOTSTRAP_BUGS } from "./bootstrap.ts";
 import { type Bug, SOURCES } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
-import { CHANGE_LOG_BUGS } from "./change_log.ts";
+import { JOURNAL_BUGS } from "./journal.ts";
 import { COMMAND_BUGS } from "./commands.ts";
 import { CONNECTION_BUGS } from "./connections.ts";
 import { DISK_BUGS } from "./disk.ts";
@@ -29,7 +29,7 @@ export const BUGS: readonly Bug[] = [
   ...QUORUM_BUGS,
   ...PROMISE_BUGS,
   ...DISK_BUGS,
-  ...CHANGE_LOG_BUGS,
+  ...JOURNAL_BUGS,
   ...TRANSFER_BUGS,
   ...CHAIN_BUGS,
   ...COMMAND_BUGS,

@@ -9,7 +9,7 @@ import type { Contents } from "../../store/rows/contents.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type PartClasses, withParts } from "../world/with_parts.ts";
 import { type BugDefinition, withChange } from "./bug.ts";
-import { WITH_LOG } from "./change_log.ts";
+import { WITH_LOG } from "./journal.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
 const UNDER_LOAD: Subject = { ...WITH_LOG, steadyWrites: true };

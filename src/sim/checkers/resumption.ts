@@ -3,7 +3,6 @@ import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { instanceAbove } from "../../node/execution/watch/change_reader.ts";
 import type { History } from "../../store/rows/history.ts";
 import type { Violation } from "../world/events.ts";
-import { UNLIMITED_WEIGHT } from "../world/logging.ts";
 import type { Checker, Running } from "./checker.ts";
 
 /** No workload writes below this prefix. */
@@ -15,7 +14,6 @@ interface Observed {
   readonly history: History;
   /** The revision of the idle watcher; `null` once it was answered. */
   after: number | null;
-  log?: NodeState["log"];
 }
 
 /**
@@ -24,6 +22,11 @@ interface Observed {
  */
 export class ResumptionChecker implements Checker {
   readonly #observed = new Map<string, Observed>();
+  /** The last durable save of each node, and the instance with which its history then began. */
+  readonly #saved = new Map<
+    string,
+    { readonly node: ReplicatedValue; readonly state: NodeState; readonly first: number }
+  >();
   /** The first host of each name. A clone saves its own log under the same name. */
   readonly #hosts = new Map<string, Running & { readonly isCloned?: boolean }>();
 
@@ -40,6 +43,8 @@ export class ResumptionChecker implements Checker {
       if (this.#observed.get(name)?.history !== history) this.#observed.set(name, { node, history, after: null });
       const observed = this.#observed.get(name)!;
       const first = history.from(node.instanceNumber);
+      const shortened = this.#checkRestart(node, first);
+      if (shortened !== null) return shortened;
       if (observed.after === null) {
         observed.after = node.execution.watchers.reader.revision;
         node.execution.watchers.subscribeToChanges(QUIET, observed.after, () => observed.after = null);
@@ -55,24 +60,29 @@ export class ResumptionChecker implements Checker {
     return null;
   }
 
-  saved(name: string, { log }: NodeState): Violation | null {
-    if (this.#hosts.get(name)?.isCloned) return null;
-    const observed = this.#observed.get(name);
-    if (observed === undefined || log === undefined || observed.node.sizes.kept !== UNLIMITED_WEIGHT) return null;
-    const { node, history, log: before } = observed;
-    observed.log = log;
-    // A new log begins without the earlier changes.
-    if (before?.generation !== log.generation || before.historyFrom === log.historyFrom) return null;
-    const first = history.from(node.instanceNumber);
-    return log.historyFrom <= first ? null : {
+  saved(name: string, state: NodeState): null {
+    const node = this.#observed.get(name)?.node;
+    this.#saved.delete(name);
+    // A small disk gives up history.
+    if (node === undefined || this.#hosts.get(name)?.isCloned || node.options.measureSpace !== undefined) return null;
+    this.#saved.set(name, { node, state, first: node.state.store.history.from(state.instanceNumber) });
+    return null;
+  }
+
+  #checkRestart(node: ReplicatedValue, first: number): Violation | null {
+    const saved = this.#saved.get(node.name);
+    if (saved === undefined || saved.node === node) return null;
+    this.#saved.delete(node.name);
+    return first <= saved.first || node.instanceNumber !== saved.state.instanceNumber ? null : {
       kind: "liveness",
       rule: "a restart does not shorten the history",
       message:
-        `node ${name} has the changes from instance ${first} on, but saves only those from ${log.historyFrom} on`,
+        `node ${node.name} had the changes from instance ${saved.first} on, but restarts with those from ${first} on`,
     };
   }
 
   lost(name: string): void {
+    this.#saved.delete(name);
     this.#observed.delete(name);
   }
 }

@@ -19,7 +19,7 @@ export function fillDisks(drill: Drill): void {
   // drill.
   drill.transact(first, { op: "delete", key: "large" });
   drill.wait(settings.syncIntervalMs);
-  const disks = names.map((name) => world.hosts.get(name)!.segments);
+  const disks = names.map((name) => world.hosts.get(name)!.files);
   for (const disk of disks) disk.capacity = 2 * disk.bytes + FREE_BYTES;
   drill.wait(SETTLE_INTERVALS * settings.syncIntervalMs);
   const add = (count: number) =>

@@ -16,7 +16,7 @@ import type { Plan, Span } from "./fault_profile.ts";
  *   have this anyway.
  * - `links`: uplinks are slow and have queues, TCP is blocked for a while, and some values are large.
  * - `load`: the network is fast, and faults strike while one node gets a stream of writes and reads.
- * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a
+ * - `log`: hosts keep tiny journals and segments, as in some storms anyway, and crash or lose their disks in a
  *   stream of writes.
  * - `losses`: any number of disks is lost at any time, up to all of them.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.

@@ -49,7 +49,7 @@ const ACTS: { readonly [Kind in Act["kind"]]: (act: Extract<Act, { kind: Kind }>
   mend_disk: ({ node }) => `${node}'s disk works again`,
   leave: ({ node }) => `${node} is about to stop`,
   rot: ({ node }) => `one bit of ${node}'s state file flips`,
-  spoil: ({ node }) => `one copy of ${node}'s newest state is damaged`,
+  spoil: ({ node }) => `one copy of ${node}'s records and segments is damaged`,
   back_up: ({ node }) => `${node}'s state file is copied`,
   put_back: ({ node }) => `the older copy takes the place of ${node}'s state file`,
   move: ({ node }) => `${node} gets a new address`,

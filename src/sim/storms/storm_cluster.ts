@@ -11,7 +11,7 @@ import { hasActions, hasBulkWork } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";
 
 /**
- * Fraction of storms whose hosts keep change logs without the fault `log`. A custom class of hosts may expect whole
+ * Fraction of storms whose hosts keep journals without the fault `log`. A custom class of hosts may expect whole
  * states.
  */
 const LOG_RATE = 0.4;

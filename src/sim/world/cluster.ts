@@ -53,7 +53,7 @@ export interface Cluster {
    */
   readonly crowded?: boolean;
   /**
-   * Whether the hosts keep their change logs on disk, as servers do.
+   * Whether the hosts keep journals, as servers do.
    *
    * @internal
    */

@@ -1,6 +1,4 @@
-// The simulated disk. A save overwrites copies of the state, as in the real file. A crash may lose or tear what is not
-// durable yet.
-import { newestSave, pairOf } from "../../node/log/state_copies.ts";
+// The simulated disk: its state file, and the one save that is not durable yet. A crash may lose or tear that.
 import type { Random } from "../../machine/define/random.ts";
 
 /** A pending save. */
@@ -11,65 +9,52 @@ export interface Writing {
   readonly done: (error: Error | null) => void;
 }
 
-/** A text, or a function that returns it. Most saved states are never read, and so need no encoding. */
-type Text = string | (() => string);
-
-class Save implements Writing {
-  #text: Text;
-
-  constructor(text: Text, readonly done: Writing["done"] = () => {}) {
-    this.#text = text;
-  }
-
-  get text(): string {
-    return typeof this.#text === "string" ? this.#text : this.#text = this.#text();
-  }
+/** A pending save, with its effect on the disk. */
+interface PendingWrite extends Writing {
+  complete(): void;
+  /** Loses power during the write. */
+  interrupt(random: Random, survives: boolean): void;
 }
 
-/** A readable copy of a state. */
-interface Copy {
-  readonly save: number;
-  readonly content: Writing;
+/** Most saved states are never read, and so need no encoding. */
+function lazily(text: string | (() => string)): () => string {
+  return () => typeof text === "string" ? text : text = text();
 }
 
-/** A state file with several copies. */
+/** A state file, which is replaced atomically. */
 export class SimDisk {
-  /** The pending save, if any. */
-  writing: Writing | null = null;
   /** How much of the last save was written before a crash; `null` if all of it was. */
   torn: string | null = null;
   /** Whether saves hang. */
   hung = false;
   /** The original content of a damaged file. */
   beforeRot: string | null = null;
+  /**
+   * Whether a record in the journal of this file is damaged.
+   *
+   * @internal
+   */
+  hasRottenJournal = false;
   /** A backup of the file, kept off this disk. */
   backup: string | null = null;
   /** The storage ID whose state was rolled back by restoring the backup. */
   forgetfulMemory: string | null = null;
-  #copies: (Copy | null)[] = [];
-  #lastSave = 0;
-  #durable: Writing | null = null;
-  #isSpoiled = false;
+  #pending: PendingWrite | null = null;
+  #durable: (() => string) | null = null;
 
-  /** `placesOf` says which copies a save overwrites. */
-  constructor(readonly placesOf: (save: number) => readonly number[] = pairOf) {}
+  /** The pending save, if any. */
+  get writing(): Writing | null {
+    return this.#pending;
+  }
 
   /** The durable content. Assigning it creates a new file. */
   get durable(): string | null {
-    return this.#durable?.text ?? null;
+    return this.#durable?.() ?? null;
   }
 
   set durable(text: string | null) {
-    this.#durable = text === null ? null : new Save(text);
-    this.#isSpoiled = false;
-    this.#lastSave = 0;
-    const copy = this.#durable && { save: 0, content: this.#durable };
-    for (const save of [0, 1]) this.#write(save, copy);
-  }
-
-  /** Makes a new file with the same content, as the first save after each start does. */
-  renew(): void {
-    this.durable = this.#durable?.text ?? null;
+    this.#durable = text === null ? null : lazily(text);
+    this.hasRottenJournal = false;
   }
 
   /** Replaces the file with its backup. */
@@ -80,70 +65,61 @@ export class SimDisk {
 
   /** Begins a save. */
   save(text: string | (() => string), done: (error: Error | null) => void): void {
-    this.writing = new Save(text, done);
+    const content = lazily(text);
+    const complete = (): void => {
+      this.#durable = content;
+      this.beforeRot = null;
+    };
+    const interrupt = (_: Random, survives: boolean): void => void (survives && complete());
+    this.write({
+      get text() {
+        return content();
+      },
+      ...{ done, complete, interrupt },
+    });
+  }
+
+  /**
+   * Begins a save that does not replace the file.
+   *
+   * @internal
+   */
+  write(pending: PendingWrite): void {
+    this.#pending = pending;
   }
 
   /** Finishes the current save. */
   complete(): void {
-    const { writing } = this;
-    if (writing === null || this.hung) return;
-    this.writing = null;
-    this.#replace(writing);
-    writing.done(null);
+    const pending = this.#pending;
+    if (pending === null || this.hung) return;
+    this.#pending = null;
+    pending.complete();
+    pending.done(null);
   }
 
   /** Simulates power loss. `saved` decides whether the pending save survives; by default that is random. */
   crash(random: Random, saved?: boolean): void {
-    const { writing } = this;
-    this.writing = null;
+    const pending = this.#pending;
+    this.#pending = null;
     this.torn = null;
-    if (writing === null) return;
+    if (pending === null) return;
     const whole = random.chance(1 / 3);
-    if (saved ?? whole) return this.#replace(writing);
-    this.torn = writing.text.slice(0, random.below(writing.text.length + 1));
-    if (this.torn !== "") this.#write(this.#lastSave + 1, null);
+    pending.interrupt(random, saved ?? whole);
+    if (!(saved ?? whole)) this.torn = pending.text.slice(0, random.below(pending.text.length + 1));
   }
 
-  #replace(content: Writing): void {
-    this.#durable = content;
-    this.beforeRot = null;
-    this.#write(++this.#lastSave, { save: this.#lastSave, content });
-  }
-
-  #write(save: number, copy: Copy | null): void {
-    for (const place of this.placesOf(save)) this.#copies[place] = copy;
-  }
-
-  /** Whether the file is damaged. */
+  /** Whether the state is damaged. */
   get rotten(): boolean {
-    return this.beforeRot !== null;
+    return this.beforeRot !== null || this.hasRottenJournal;
   }
 
-  /** Flips a bit in all copies. */
+  /** Flips a bit in all copies of the file. */
   rot(random: Random): void {
     const text = this.durable;
     if (text === null) return;
     this.beforeRot ??= text;
     const at = random.below(text.length);
     const flipped = String.fromCharCode(text.charCodeAt(at) ^ (1 << random.below(7)));
-    this.#durable = new Save(text.slice(0, at) + flipped + text.slice(at + 1));
-  }
-
-  /**
-   * Damages one copy of the newest state. Returns `false` if a copy is damaged already, which lasts until a start
-   * rewrites the file.
-   */
-  spoil(): boolean {
-    if (this.#isSpoiled || this.rotten) return false;
-    const place = this.#copies.findIndex((copy) => copy?.save === this.#lastSave);
-    if (place < 0) return false;
-    this.#isSpoiled = true;
-    this.#copies[place] = null;
-    const left = this.#copies.filter((copy) => copy !== null);
-    const newest = newestSave(left.map(({ save }) => save));
-    const found = left.find(({ save }) => save === newest);
-    if (found === undefined) this.beforeRot = this.durable;
-    else this.#durable = found.content;
-    return true;
+    this.#durable = lazily(text.slice(0, at) + flipped + text.slice(at + 1));
   }
 }

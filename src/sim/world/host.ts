@@ -2,7 +2,8 @@ import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/clock.ts";
 import { EffectLoop } from "../../node/effect_loop.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import { ChangeLog } from "../../node/log/change_log.ts";
+import { Journal } from "../../node/log/journal.ts";
+import { loadState } from "../../node/log/replay.ts";
 import {
   checkInvariants,
   decodeState,
@@ -15,11 +16,12 @@ import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../.
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
-import { growingSizes, wholeSavedState, wholeStateOf } from "./logging.ts";
+import { growingSizes, wholeStateOf } from "./logging.ts";
 import { FlowControl } from "../../node/flow/flow_control.ts";
 import { FlowLoop } from "../../node/flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
-import { finiteDisk, SimSegments } from "./segments.ts";
+import { finiteDisk } from "./finite_disk.ts";
+import { SimLogFiles } from "./log_files.ts";
 import { Random } from "../../machine/define/random.ts";
 
 /** A class of nodes. */
@@ -89,11 +91,11 @@ export class Host {
   /** The simulated disk. */
   readonly disk: SimDisk = this.createDisk();
   /**
-   * The segments of its change log.
+   * Its segments and journals.
    *
    * @internal
    */
-  readonly segments: SimSegments = this.createSegments(() => this.options.saving());
+  readonly files: SimLogFiles = new this.filesClass(this.disk, () => this.owner, () => this.options.saving());
   /** The random numbers for the node and its faults. */
   readonly random: Random;
   /** The node; `null` while the host is down. */
@@ -132,7 +134,6 @@ export class Host {
   /** The messages of a step in which a command was slow. They leave when the node takes its next input. */
   #held: Parameters<Outside["send"]>[] | null = null;
   #loop: EffectLoop | null = null;
-  #changeLog: ChangeLog | null = null;
   #starts = 0;
   readonly #clocks: HostClocks;
 
@@ -143,7 +144,6 @@ export class Host {
     const send: Outside["send"] = (to, message) => {
       if (this.#held !== null) return void this.#held.push([to, message]);
       outside.send(to, message);
-      if (message.type === "fetch") this.#changeLog?.advance();
     };
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) =>
       outside.setTimer(name, delayMs, name === "index slice" ? () => this.#runWithoutAdvancingTime(fire) : fire);
@@ -201,44 +201,56 @@ export class Host {
 
   /** Starts the node from its disk. The node stays down if it cannot use the state. */
   start(): void {
-    let state: NodeState | null;
     try {
-      state = this.load(this.disk.durable);
+      this.#startNode(this.load(this.disk.durable));
     } catch (error) {
       // An undamaged file must be readable.
       if (!(error instanceof StateDamage) || !this.disk.rotten) throw error;
       this.refusal = error.message;
-      return;
     }
+  }
+
+  #startNode(saved: NodeState | null): void {
+    const node = this.#createNode(this.createEnv({ monotonicMs: () => this.clockMs, wallMs: () => this.wallMs }));
+    let journal = this.#journalOf(node);
+    const state = saved && (journal?.load(saved, this.#scratchState()) ?? saved);
+    this.node = node;
+    this.disk.hasRottenJournal = false;
+    this.#starts++;
+    if (state !== null) node.restore(state);
+    // Like the real server, save before sending anything.
+    if (node.membership.voter.storageId !== state?.memory) {
+      this.disk.durable = encodeState(wholeStateOf(node), this.owner);
+      journal = this.#journalOf(node);
+    } else if (journal !== null) {
+      journal.save(node.save(), () => {});
+      while (this.disk.writing !== null && !this.disk.hung) this.disk.complete();
+    }
+    this.#loop = this.createLoop(node, journal === null ? this.store() : this.#observed(journal));
+    this.#loop.push({ kind: "start" });
+  }
+
+  #createNode(env: Env): ReplicatedValue {
     const { nodeClass, earlierMachines, sizes, runWithin } = this.options;
     const build = this[BUILD];
     const createMachine = earlierMachines?.[build] ?? this.options.createMachine;
-    const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
-    const env = this.createEnv(clocks);
-    this.node = new nodeClass({
+    return new nodeClass({
       ...this.options,
       ...(createMachine && { createMachine, sourceHash: build }),
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents.weight ?? 0) }),
       ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
-      ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
+      ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: this.#starts + 1 },
     });
-    const store = this.store();
-    const { stopped } = this.outside;
-    this.#changeLog = this.options.logsChanges
-      ? new this.changeLogClass(this.node, store, this.segments, stopped)
-      : null;
-    if (state === null) this.disk.durable = encodeState(wholeStateOf(this.node), this.owner);
-    else {
-      this.node.restore(this.#changeLog?.load(state) ?? state);
-      this.disk.renew();
-      // Like the real server, save a new storage ID before sending anything.
-      if (this.node.membership.voter.storageId !== state.memory) {
-        this.disk.durable = encodeState(wholeStateOf(this.node), this.owner);
-      }
-    }
-    this.#loop = this.createLoop(this.node, this.#changeLog ?? store);
-    this.#loop.push({ kind: "start" });
+  }
+
+  /** Returns an empty state for replaying a journal. It has the limits that the class of the node gives it. */
+  #scratchState(): ReplicatedValue["state"] {
+    return this.#createNode({ now: () => 0, random: () => 0 }).state;
+  }
+
+  #journalOf(node: ReplicatedValue): Journal | null {
+    return this.options.logsChanges ? new this.journalClass(node, this.files, this.outside.stopped) : null;
   }
 
   /** Slices of an index are so frequent that a node would hardly run if they were as often slow as commands are. */
@@ -307,13 +319,13 @@ export class Host {
   /** Crashes the host. `saved` decides whether the pending save survives; by default that is random. */
   crash(saved?: boolean): void {
     this.#loop?.stop();
-    this.#loop = this.#changeLog = this.#held = null;
+    this.#loop = this.#held = null;
     this.node = null;
     this.wake();
     this.paused = false;
     this.#backlog = [];
     this.disk.crash(this.random, saved);
-    this.segments.crash(this.random);
+    this.files.crash(this.random);
   }
 
   /** Crashes the host and clears its disk. */
@@ -321,7 +333,7 @@ export class Host {
     this.crash(false);
     this.disk.durable = null;
     this.disk.beforeRot = null;
-    this.segments.wipe();
+    this.files.wipe();
     this.refusal = null;
   }
 
@@ -331,7 +343,7 @@ export class Host {
    * @internal
    */
   get isWriting(): boolean {
-    return this.disk.writing !== null || this.segments.isWriting;
+    return this.disk.writing !== null || this.files.isWriting;
   }
 
   /**
@@ -340,33 +352,36 @@ export class Host {
    * @internal
    */
   completeWrite(): void {
-    const { disk, segments } = this;
+    const { disk, files } = this;
     if (disk.hung) return;
-    const hasBoth = disk.writing !== null && segments.isWriting;
-    if (hasBoth ? this.random.chance(0.3) : segments.isWriting) segments.complete();
+    const hasBoth = disk.writing !== null && files.isWriting;
+    if (hasBoth ? this.random.chance(0.3) : files.isWriting) files.complete();
     else disk.complete();
     if (hasBoth) this.options.saving();
   }
 
   /**
-   * The durable state with the keys from its segments, as an operator's copy of the directory has it.
+   * The durable state with the keys from its log, as an operator's copy of the directory has it.
    *
    * @internal
    */
   get copyOfDisk(): string | null {
     const { disk: { durable }, owner } = this;
     if (durable === null || !this.options.logsChanges) return durable;
-    return encodeState(wholeSavedState(decodeState(durable, owner), this.segments), owner);
+    const checkpoint = decodeState(durable, owner);
+    if (checkpoint.log === undefined) return durable;
+    const chain = this.#scratchState();
+    return encodeState({ ...loadState(checkpoint, this.files, chain).state, snapshot: chain.save() }, owner);
   }
 
   /** @internal */
-  protected get changeLogClass(): typeof ChangeLog {
-    return ChangeLog;
+  protected get journalClass(): typeof Journal {
+    return Journal;
   }
 
   /** @internal */
-  protected createSegments(began: () => void): SimSegments {
-    return new SimSegments(began);
+  protected get filesClass(): typeof SimLogFiles {
+    return SimLogFiles;
   }
 
   /** Creates the host's disk. */
@@ -377,7 +392,7 @@ export class Host {
   /** Returns the initial state of the node; `null` for a new one. */
   protected load(text: string | null): NodeState | null {
     // The real file has a checksum.
-    if (this.disk.rotten) throw new StateDamage("damaged", "its checksum is wrong");
+    if (this.disk.beforeRot !== null) throw new StateDamage("damaged", "its checksum is wrong");
     return text === null ? null : decodeState(text, this.owner);
   }
 
@@ -403,16 +418,23 @@ export class Host {
 
   /** Creates a store backed by the simulated disk. */
   protected store(): Store {
-    return {
+    return this.#observed({
       save: (state, done) => {
         checkInvariants(state);
         // Saved states are immutable, so encoding can wait.
-        this.disk.save(() => encodeState(state, this.owner), (error) => {
-          this.options.saved?.(state);
-          done(error);
-        });
+        this.disk.save(() => encodeState(state, this.owner), done);
         this.options.saving();
       },
+    });
+  }
+
+  #observed(store: Store): Store {
+    return {
+      save: (state, done) =>
+        store.save(state, (error) => {
+          this.options.saved?.(state);
+          done(error);
+        }),
     };
   }
 }

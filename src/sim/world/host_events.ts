@@ -65,11 +65,10 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       host.suspend();
       return true;
     case "rot":
-      host.disk.rot(host.random);
+      rot(host);
       return true;
     case "spoil":
-      host.segments.spoil();
-      return host.disk.spoil();
+      return !host.up && !host.disk.rotten && host.files.spoil(host.random);
     case "back_up":
       host.disk.backup = host.disk.rotten ? null : host.copyOfDisk;
       return host.disk.backup !== null;
@@ -93,4 +92,11 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
     default:
       return false;
   }
+}
+
+/** Damages a record of the journal if there is one, and otherwise the state file. */
+function rot({ disk, files, owner, random }: Host): void {
+  if (disk.rotten || disk.durable === null) return;
+  disk.hasRottenJournal = files.rot(decodeState(disk.durable, owner), random);
+  if (!disk.hasRottenJournal) disk.rot(random);
 }

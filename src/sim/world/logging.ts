@@ -1,16 +1,13 @@
-// Lets simulated hosts keep a change log, with thresholds so small that a few writes fill segments and need transfers.
+// Lets simulated hosts keep a journal, with thresholds so small that a few writes need checkpoints and transfers.
 import type { Random } from "../../machine/define/random.ts";
-import { loadRows } from "../../node/log/change_log.ts";
-import type { SegmentFiles } from "../../node/log/segment.ts";
+import { BLOCK_BYTES } from "../../node/log/frames.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { DEFAULT_SIZES, type Sizes } from "../../node/sizes.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
-import type { Contents } from "../../store/rows/contents.ts";
 import { MAX_ENTRY_BYTES } from "../../store/limits.ts";
-import { MISSING, type Summary } from "../../store/snapshot.ts";
 
 /**
- * How the hosts of a cluster keep their change logs.
+ * How the hosts of a cluster keep their journals.
  *
  * @internal
  */
@@ -42,8 +39,7 @@ export function drawLogging(
       slice: random.pick([200, 200, 400, 2000]),
       unasked: random.pick([0, 400, 2000]),
       segment,
-      tail: segment * random.pick([1, 3, 20]),
-      kept: random.pick([0, 0, UNLIMITED_WEIGHT]),
+      journal: BLOCK_BYTES * random.pick([2, 8, 40]),
       history: random.pick([400, 1500, UNLIMITED_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
       ...(hasBulkWork && { pageWrites: random.pick([1, 2, 4, 12]) }),
@@ -61,13 +57,12 @@ export function drawLogging(
  */
 export function growingSizes(sizes: Sizes, weight: () => number): Sizes {
   const factor = (): number => Math.max(1, Math.floor(weight() / 4000));
-  const grown = (name: "slice" | "segment" | "tail") => ({
+  const grown = (name: "slice" | "segment") => ({
     get: () => Math.min(sizes[name] * factor(), DEFAULT_SIZES[name]),
   });
   return Object.defineProperties({ ...sizes }, {
     slice: grown("slice"),
     segment: grown("segment"),
-    tail: grown("tail"),
     pageWrites: { get: () => sizes.pageWrites && sizes.pageWrites * factor() },
   });
 }
@@ -76,14 +71,4 @@ export function growingSizes(sizes: Sizes, weight: () => number): Sizes {
 export function wholeStateOf(node: ReplicatedValue): NodeState {
   const state = node.save();
   return state.snapshot.digest === undefined ? state : { ...state, snapshot: node.state.save() };
-}
-
-/** Returns a saved state with the keys from its change log. */
-export function wholeSavedState(saved: NodeState, files: SegmentFiles): NodeState {
-  if (saved.log === undefined) return saved;
-  const state = loadRows(saved, files);
-  const { digest: _, [MISSING]: missing, ...summary } = state.snapshot as Summary;
-  const { rows, leases } = missing as Contents;
-  const store = summary.store && { store: { ...summary.store, leases: leases.list } };
-  return { ...state, snapshot: { ...summary, machine: rows.list, ...store } };
 }

@@ -221,9 +221,9 @@ export class World {
   }
 
   #crash(host: Host, saved: boolean | undefined): void {
-    const { durable } = host.disk;
+    const { writing } = host.disk;
     host.crash(saved);
-    if (host.disk.durable !== durable && host.disk.durable !== null) this.#observer.survived(host, host.copyOfDisk!);
+    if (writing !== null && host.disk.torn === null) this.#observer.survived(host, host.copyOfDisk!);
   }
 
   #applyNetworkEvent(kind: "deliver" | "duplicate" | "drop", id: number): boolean {

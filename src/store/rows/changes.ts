@@ -1,6 +1,6 @@
 // The records in which the store reaches disks, peers and watchers.
 import { jsonBytes, RESTORES_KEY } from "../limits.ts";
-import { isShortAscii, scalarBytes, valueBytes } from "../sizes.ts";
+import { valueBytes } from "../sizes.ts";
 import type { KeyLease, Row, Tombstone } from "../steps.ts";
 
 /** A lease, or what remains of it during its lock delay. */
@@ -57,16 +57,6 @@ export function isSkip([, changes]: InstanceChanges): boolean {
 
 export function changeBytes(change: Change): number {
   return isKeyChange(change) ? valueBytes(change) : jsonBytes(change);
-}
-
-/** Like `changeBytes`, but ignores the escapes in a short ASCII value. Counting them takes as long as encoding it. */
-export function minChangeBytes(change: Change): number {
-  if (!isKeyChange(change)) return changeBytes(change);
-  const value = change[1];
-  if (value === null || !isShortAscii(value)) return changeBytes(change);
-  let bytes = "[]".length + value.length + 2;
-  for (let index = 0; index < change.length; index++) if (index !== 1) bytes += scalarBytes(change[index]) + 1;
-  return bytes;
 }
 
 /** Returns what changes count towards a history, a segment or a message. It exceeds their size as JSON. */

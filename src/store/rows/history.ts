@@ -4,8 +4,6 @@ import { invariant } from "../../paxos/chain/invariant.ts";
 
 /** The changes of the most recent instances. Instances that changed nothing take no space. */
 export class History {
-  /** Called with the changes of each later instance, however soon they are trimmed. */
-  listener: ((record: InstanceChanges, weight: number) => void) | null = null;
   #records: InstanceChanges[] = [];
   /** The total weight of all records before each one. */
   #offsets: number[] = [];
@@ -49,7 +47,6 @@ export class History {
     this.#records.push(record);
     this.#offsets.push(this.#total);
     this.#total += weight;
-    this.listener?.(record, weight);
   }
 
   /** Forgets the oldest instances until the others weigh at most this much. The latest always stays. */

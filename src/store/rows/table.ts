@@ -54,6 +54,11 @@ export class Table<Item> {
     return this.#list ??= this.#items.toArray();
   }
 
+  /** Returns all items in key order, in lists that later writes do not change. */
+  copyInChunks(): Item[][] {
+    return this.#items.copyInChunks();
+  }
+
   /** What was set since the last commit, in order. */
   get replaced(): readonly Replacement<Item>[] {
     return this.#replaced;

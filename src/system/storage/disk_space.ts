@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
+import { isJournal } from "../../node/log/files.ts";
 import { ignoreErrors, osCode } from "../platform/errors.ts";
 import { join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";
 import { closing, inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
-import { sparePath } from "./spare_file.ts";
 
 /**
  * The reserve is as large as the node's other files within these bounds, and takes at most this share of a small disk.
@@ -47,33 +47,33 @@ export function releaseReserve({ files }: Machine, statePath: string, released: 
  * disk.
  */
 export class OwnFiles {
-  /** The sizes of the segments by name. They never change. */
-  #segments = new Map<string, number>();
+  /** The sizes of the files in the log directory, by name. That of a segment never changes. */
+  #sizes = new Map<string, number>();
 
   constructor(private readonly machine: Machine, private readonly statePath: string) {}
 
   /** The reserve file counts neither as one of the node's files nor as free space, even while it is missing. */
   measure(
-    segmentDirectory: string,
+    logDirectory: string,
     freeBytes: number,
-  ): { readonly freeBytes: number; readonly ownBytes: number; readonly stateFileBytes: number } {
-    const known = this.#segments;
-    const stateFileBytes = sizeOf(this.machine, this.statePath);
-    let ownBytes = stateFileBytes + sizeOf(this.machine, sparePath(this.statePath));
-    this.#segments = new Map();
+  ): { readonly freeBytes: number; readonly ownBytes: number } {
+    const known = this.#sizes;
+    let ownBytes = sizeOf(this.machine, this.statePath);
+    this.#sizes = new Map();
     try {
-      for (const { name } of this.machine.files.readDirSync?.(segmentDirectory) ?? []) {
-        const bytes = known.get(name) ?? sizeOf(this.machine, join(segmentDirectory, name));
-        if (name.endsWith(".json")) this.#segments.set(name, bytes);
+      for (const { name } of this.machine.files.readDirSync?.(logDirectory) ?? []) {
+        const isSegment = name.endsWith(".json") && !isJournal(name.slice(0, -".json".length));
+        const bytes = (isSegment ? known.get(name) : undefined) ?? sizeOf(this.machine, join(logDirectory, name));
+        this.#sizes.set(name, bytes);
         ownBytes += bytes;
       }
     } catch {
-      // There are no segments yet, or clients hold all descriptors.
-      for (const bytes of (this.#segments = known).values()) ownBytes += bytes;
+      // There is no directory yet, or clients hold all descriptors.
+      for (const bytes of (this.#sizes = known).values()) ownBytes += bytes;
     }
     const reserveBytes = sizeOf(this.machine, reservePath(this.statePath));
     const missingBytes = Math.max(wantedReserve(freeBytes + reserveBytes, ownBytes) - reserveBytes, 0);
-    return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes, stateFileBytes };
+    return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes };
   }
 
   /** Adds to the reserve if it is too small and the disk has space. */

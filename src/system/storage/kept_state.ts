@@ -1,12 +1,20 @@
 // Keeps a copy of a store that the cluster contradicts, before the node replaces it. It may be the only right one.
 import { linkSync, rmSync } from "node:fs";
-import { segmentNames } from "../../node/log/segment.ts";
+import { isJournal } from "../../node/log/files.ts";
+import { ignoreErrors } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import { exists, type Machine, makeDirectory, syncDirectory, temporaryPath, writeAtomically } from "./atomic_file.ts";
-import { readState } from "./saved_state.ts";
-import { SegmentStore } from "./segment_files.ts";
+import {
+  absentAsNull,
+  exists,
+  type Machine,
+  makeDirectory,
+  syncDirectory,
+  temporaryPath,
+  writeAtomically,
+} from "./atomic_file.ts";
+import { LogDirectories, logDirectory } from "./log_directory.ts";
 import type { StateStore } from "./state_store.ts";
 
 type StateFile = Pick<StateStore, "path" | "machine">;
@@ -22,23 +30,26 @@ export function keptStateTroubles(name: string, { path, machine }: StateFile): D
   return [diagnostic("kept_state", name, text, next)];
 }
 
-/** Copies the state file and its segments. Returns `false`, and does nothing, if an earlier copy exists. */
-export function keepState({ path, machine }: StateFile): boolean {
+/**
+ * Copies the state file and its log directory, which has this ID. Returns `false`, and does nothing, if an earlier copy
+ * exists.
+ */
+export function keepState({ path, machine }: StateFile, id: string): boolean {
   const directory = keptDirectory(path);
   const unfinished = temporaryPath(keptDirectory(path));
   if (exists(machine, directory)) return false;
   const discard = () => exists(machine, unfinished) && rmSync(unfinished, { recursive: true });
-  const copyPath = pathIn(unfinished, path);
+  const from = new LogDirectories(path, machine);
+  const to = new LogDirectories(pathIn(unfinished, path), machine);
   discard();
   try {
-    makeDirectory(machine, unfinished);
-    writeAtomically(machine, copyPath, machine.files.readFileSync(path));
-    const { log } = readState(copyPath)!.state;
-    const from = new SegmentStore(path);
-    const to = new SegmentStore(copyPath);
-    const links = log ? segmentNames(log).map((name) => [from, to].map((at) => at.pathOf(log.directory, name))) : [];
-    for (const [source, target] of links) link(machine, source!, target!);
-    if (links.length > 0) syncDirectory(machine, dirname(links[0]![1]!));
+    makeDirectory(machine, logDirectory(to.statePath, id));
+    writeAtomically(machine, to.statePath, machine.files.readFileSync(path));
+    // A file that the state no longer needs may be deleted meanwhile.
+    for (const name of from.list(id)) {
+      absentAsNull(() => keepFile(machine, from.pathOf(id, name), to.pathOf(id, name), name));
+    }
+    syncDirectory(machine, logDirectory(to.statePath, id));
     machine.files.renameSync(unfinished, directory);
     syncDirectory(machine, dirname(directory));
     return true;
@@ -48,13 +59,9 @@ export function keepState({ path, machine }: StateFile): boolean {
 }
 
 /** Segments never change, so a hard link will do, which takes neither time nor space. */
-function link(machine: Machine, source: string, target: string): void {
-  makeDirectory(machine, dirname(target));
-  try {
-    linkSync(source, target);
-  } catch {
-    writeAtomically(machine, target, machine.files.readFileSync(source));
-  }
+function keepFile(machine: Machine, source: string, target: string, name: string): void {
+  if (!isJournal(name)) ignoreErrors(() => linkSync(source, target));
+  if (!exists(machine, target)) writeAtomically(machine, target, machine.files.readFileSync(source));
 }
 
 function keptDirectory(statePath: string): string {

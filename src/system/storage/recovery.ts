@@ -2,30 +2,20 @@
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../../protocol/instance_numbers.ts";
 import { randomId } from "../../node/membership/storage_id.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import { type LogState, type Segment, segmentName } from "../../node/log/segment.ts";
+import { type LogState, type Segment, segmentName } from "../../node/log/files.ts";
 import type { Predecessor } from "../../protocol/heartbeat.ts";
 import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
-import type { Page } from "../../store/rows/changes.ts";
+import type { Row } from "../../store/steps.ts";
 import { ConfigurationError } from "../platform/errors.ts";
-import {
-  cleanUp,
-  exists,
-  type Machine,
-  makeDirectory,
-  removeIfExists,
-  step,
-  syncDirectory,
-  temporaryPath,
-  writeAtomically,
-} from "./atomic_file.ts";
+import { cleanUp, exists, type Machine, makeDirectory, step, syncDirectory, writeAtomically } from "./atomic_file.ts";
 import { dirname } from "../platform/paths.ts";
-import { segmentDirectory, SegmentStore } from "./segment_files.ts";
-import { encodeSegment } from "./segment_format.ts";
-import { nameBeforeRecovery, REAL_HOST, statePath, StateStore } from "./state_store.ts";
+import { encodeSegment, logDirectory } from "./log_directory.ts";
+import { LogStore } from "./log_store.ts";
+import { copyAside, nameToSetAside, REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
 /** The data of a backup, or of a state file whose vote has been settled. */
 export interface Survivor extends Pick<NodeState, "instanceNumber" | "snapshot" | "predecessors"> {
-  readonly log?: Omit<LogState, "directory" | "historyFrom">;
+  readonly log?: Omit<LogState, "directory" | "historyFrom" | "journal">;
   /** Reads the segments of `log`, one at a time. */
   readonly segments?: () => Iterable<Segment>;
 }
@@ -36,8 +26,8 @@ type Lineage = Pick<Survivor, "instanceNumber" | "predecessors"> & {
 };
 
 /** Returns a segment without changes. */
-export function segmentOfPage(page: Page, pageWeight: number): Segment {
-  return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(page.next === "") };
+export function segmentOfRows(rows: readonly Row[]): Segment {
+  return { changes: [], weights: [], page: { rows, leases: [] } };
 }
 
 /**
@@ -129,24 +119,18 @@ export function installState(state: NodeState, files: StateFiles, segments: Iter
     exists(machine, path)
   );
   otherPaths.forEach(lock);
-  const store = new SegmentStore(own.path, machine);
+  const store = new LogStore(own, { name, cluster });
   store.keepOnly(UNFINISHED, []);
   if (state.log !== undefined) writeUnfinished(store, state.log, segments);
   const kept: string[] = [];
   const keep = (path: string): string => {
-    kept.push(nameBeforeRecovery(path, machine));
+    kept.push(nameToSetAside(path, "before-recovery", machine));
     return kept.at(-1)!;
   };
-  // Copy instead of renaming, so that the node never lacks a state file.
-  if (exists(machine, own.path)) {
-    const copy = keep(own.path);
-    // An interrupted recovery may have left it.
-    removeIfExists(machine, temporaryPath(copy));
-    writeAtomically(machine, copy, step("read", own.path, () => machine.files.readFileSync(own.path)));
-  }
+  if (exists(machine, own.path)) kept.push(copyAside(own, "before-recovery"));
   if (state.log !== undefined) {
-    const from = segmentDirectory(own.path, UNFINISHED);
-    const to = segmentDirectory(own.path, state.log.directory);
+    const from = logDirectory(own.path, UNFINISHED);
+    const to = logDirectory(own.path, state.log.directory);
     step("move", from, () => machine.files.renameSync(from, to));
     syncDirectory(machine, dirname(own.path));
   }
@@ -156,13 +140,13 @@ export function installState(state: NodeState, files: StateFiles, segments: Iter
   return kept;
 }
 
-function writeUnfinished(store: SegmentStore, { generation, first }: LogState, segments: Iterable<Segment>): void {
+function writeUnfinished(store: LogStore, { generation, first }: LogState, segments: Iterable<Segment>): void {
   try {
-    makeDirectory(store.machine, segmentDirectory(store.statePath, UNFINISHED));
+    makeDirectory(store.machine, logDirectory(store.statePath, UNFINISHED));
     let number = first;
     for (const segment of segments) {
       const path = store.pathOf(UNFINISHED, segmentName(generation, number++));
-      writeAtomically(store.machine, path, encodeSegment(segment));
+      writeAtomically(store.machine, path, encodeSegment(segment, 2));
     }
   } catch (error) {
     // Report the first error. The next recovery removes the rest.

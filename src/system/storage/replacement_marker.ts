@@ -4,8 +4,8 @@ import { ignoreErrors } from "../platform/errors.ts";
 import { dirname } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
 import { closing, inheritOwner, openFile, readIfExists, step, syncDirectory, writeAll } from "./atomic_file.ts";
-import { segmentDirectory } from "./segment_files.ts";
-import { nameBeforeRecovery, type StateStore } from "./state_store.ts";
+import { logDirectory } from "./log_directory.ts";
+import { nameToSetAside, type StateStore } from "./state_store.ts";
 
 /**
  * Its name has the storage ID, so it does not hinder a new state file, and applies again if the old one is put back.
@@ -14,7 +14,7 @@ export class ReplacementMarker {
   readonly #path: string;
 
   constructor(private readonly state: Pick<StateStore, "path" | "machine">, storageId: string) {
-    this.#path = segmentDirectory(state.path, storageId).replace(/log$/, "replaced");
+    this.#path = logDirectory(state.path, storageId).replace(/log$/, "replaced");
   }
 
   /** Returns why the node has stopped; `null` if there is no marker. Throws a `StateError`. */
@@ -39,7 +39,9 @@ export class ReplacementMarker {
   /** The operator's two choices. */
   get advice(): string {
     const { path, machine } = this.state;
-    return `To join the other cluster, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}, and ` +
+    return `To join the other cluster, run mv -i ${quoted(path)} ${
+      quoted(nameToSetAside(path, "before-recovery", machine))
+    }, and ` +
       "start this node again. To keep this node's cluster instead, stop the nodes of the other one and move their " +
       "state files away, give the earlier state files (*.before-recovery-*) their names back, " +
       `run rm ${quoted(this.#path)}, delete the *.replaced files of its peers too, and start all nodes`;

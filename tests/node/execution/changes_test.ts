@@ -162,7 +162,7 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     for (let count = 0; count < 120; count++) transact(cluster, set(`q${count % 20}`, "x".repeat(100_000)));
     const oldest = () => expect(cluster, "gap", ask(cluster, 0)).oldest;
     const before = oldest();
-    assert(cluster.segments.get("A")!.size <= 21, "older segments are dropped");
+    assert(cluster.disks.checkpointOf("A")!.log!.next > 0, "a checkpoint has replaced the first journal");
     cluster.crash("A");
     cluster.start("A");
     assertEquals(oldest(), before);

@@ -5,7 +5,7 @@ import { DEFAULT_SIZES } from "../../../src/node/sizes.ts";
 import { Stage } from "../../../src/node/replication/transfer/stage.ts";
 import type { Cursor } from "../../../src/store/rows/changes.ts";
 import type { Row } from "../../../src/store/steps.ts";
-import { assert, assertEquals, assertThrows } from "../../assert.ts";
+import { assert, assertEquals } from "../../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
 
 const KEYS = 300;
@@ -15,8 +15,7 @@ const sizes = {
   slice: 5000,
   unasked: 2000,
   segment: 2500,
-  tail: 10_000,
-  kept: 20_000,
+  journal: 20_000,
   history: 20_000,
 };
 
@@ -227,42 +226,24 @@ Deno.test("the state file stays small, and the segments stay in proportion to th
       (_, at) => ({ op: "set", key: `k${(index * 70 + at * 7) % KEYS}`, value: VALUE }),
     );
     write(cluster, null, { steps });
-    const { length } = cluster.disks.get("A")!;
-    const { size } = cluster.segments.get("A")!;
+    const { length } = JSON.stringify(cluster.disks.checkpointOf("A"));
+    const { size } = cluster.disks.logOf("A");
     assert(length < 25_000 && size <= 45, `${length} bytes, ${size} segments`);
   }
 });
 
 Deno.test("deleting large values frees their segments", () => {
-  const cluster = filled({ sizes: { ...sizes, kept: 0 } });
+  const cluster = filled();
   write(cluster, null, { steps: [{ op: "delete", key: "k", prefix: true }] });
   for (let index = 0; index < 30; index++) write(cluster, "x".repeat(5000), { key: `large${index}` });
   write(cluster, null, {
     steps: [{ op: "delete", key: "large1", prefix: true }, { op: "delete", key: "large2", prefix: true }],
   });
-  const before = cluster.segments.get("A")!.size;
+  const before = cluster.disks.logOf("A").size;
   write(cluster, null, { steps: [{ op: "delete", key: "", prefix: true }] });
   for (const value of ["x", "y"]) write(cluster, value);
-  assert(before > 3 && cluster.segments.get("A")!.size <= 2, `${before}, ${cluster.segments.get("A")!.size}`);
-});
-
-Deno.test("an old copy of a state file leaves the segments of the newest one alone (S11)", () => {
-  const cluster = new VirtualCluster({ nodes: ["A"], sizes: { ...sizes, kept: 1e6 } });
-  const copies = [0, 5, 10].map((count) => {
-    for (let index = 0; index < count; index++) write(cluster, "x".repeat(3000), { key: `k${index}` });
-    return cluster.disks.get("A")!;
-  });
-  const startFrom = (disk: string) => {
-    cluster.crash("A");
-    cluster.chain.clear();
-    cluster.disks.set("A", disk);
-    cluster.start("A");
-  };
-  startFrom(copies[0]!);
-  for (let index = 0; index < 5; index++) write(cluster, "y".repeat(3000));
-  assertThrows(() => startFrom(copies[1]!), Error, "it is an old copy");
-  startFrom(copies[2]!);
-  assertEquals(cluster.node("A").state.store.rows.size, 10);
+  // What remains are the journal, and the history with the deletions.
+  assert(before > 20 && cluster.disks.logOf("A").size <= 5, `${before}, ${cluster.disks.logOf("A").size}`);
 });
 
 Deno.test("late answers to repeated requests do not multiply a transfer", () => {

@@ -12,9 +12,15 @@ systemTest("a node that releases its disk reserve logs that, and measures its fr
   let failures = 0;
   let hasMeasured = false;
   const openSync: FileSystem["openSync"] = (path, mode) => {
-    // The first failure only makes the node try a smaller file.
-    if (path.endsWith("A.json.tmp") && failures-- > 0) throw Object.assign(new Error("planted"), { code: "ENOSPC" });
-    return Deno.openSync(path, mode);
+    const file = Deno.openSync(path, mode);
+    const { writeSync } = file;
+    file.writeSync = (bytes) => {
+      if (/A\..*journal\.json$/.test(path) && failures-- > 0) {
+        throw Object.assign(new Error("planted"), { code: "ENOSPC" });
+      }
+      return writeSync.call(file, bytes);
+    };
+    return file;
   };
   class ObservedNode extends FollowingNode {
     override step(input: Input): void {
@@ -28,7 +34,7 @@ systemTest("a node that releases its disk reserve logs that, and measures its fr
   await client.propose("first", { node: "A" });
   await client.propose("second", { node: "A" });
   Deno.writeTextFileSync(servers.stateFile("A").replace(/json$/, "reserve"), "");
-  failures = 2;
+  failures = 1;
   assertEquals((await client.propose("x".repeat(200_000), { node: "A" })).outcome, "chosen");
   assert(servers.events.some(([, event]) => event.kind === "trouble" && event.text.includes("deleted its reserve")));
   assert(hasMeasured);

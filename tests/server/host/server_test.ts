@@ -100,7 +100,7 @@ systemTest(
     for (
       const [injectFault, message] of [
         [() => Deno.removeSync(path), "is gone: it was deleted, or its disk was unmounted"],
-        [() => Deno.writeFileSync(path, backup), "was changed or replaced while the node was running"],
+        [() => Deno.writeFileSync(path, backup), "was replaced while the node was running"],
       ] as const
     ) {
       const { finished, node: { membership: { voter: { storageId } } } } = servers.running.get("C")!;

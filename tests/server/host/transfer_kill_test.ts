@@ -1,14 +1,13 @@
 // Real processes that are killed while a wiped node receives the store.
 import type { StatusResult } from "../../../src/client/client.ts";
-import { dirname } from "../../../src/system/platform/paths.ts";
-import { segmentNames } from "../../../src/node/log/segment.ts";
-import { loadRows } from "../../../src/node/log/change_log.ts";
 import { readState } from "../../../src/system/storage/saved_state.ts";
-import { segmentDirectory, SegmentStore } from "../../../src/system/storage/segment_files.ts";
+import { LogDirectories, logDirectory } from "../../../src/system/storage/log_directory.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { until } from "../../support/until.ts";
+import { readJournals } from "../../../src/node/log/replay.ts";
+import { savedContents } from "../../support/saved_state.ts";
 
 /** A smaller store would save little, and leave less time in which to interrupt its transfer. */
 const KEYS = 16;
@@ -27,17 +26,16 @@ longTest("a transfer survives kill -9 of its receiver and of its sender, and lea
     assertEquals(written.outcome, "chosen");
   }
   const path = cluster.stateFile("C");
-  const directory = () => segmentDirectory(path, readState(path)!.state.memory);
+  const directory = () => logDirectory(path, readState(path)!.state.memory);
   const files = () => [...Deno.readDirSync(directory())].map(({ name }) => name).sort();
 
-  /** Starts C, and returns its donor once it has some of the keys and a segment; `undefined` if it has all by then. */
+  /** Starts C, and returns its donor once it has some of the keys; `undefined` if it has all by then. */
   const startReceiving = async () => {
     await cluster.start("C");
     let donor: string | undefined;
     await cluster.until("C", "it has some keys", (status) => {
       donor = status.transfer?.from;
-      const hasDirectory = [...Deno.readDirSync(dirname(path))].some(({ name }) => /^C\..*\.log$/.test(name));
-      return hasStore(status) || ((status.transfer?.keys ?? 0) > 2 && hasDirectory && files().length > 0);
+      return hasStore(status) || (status.transfer?.keys ?? 0) > 2;
     }, WAIT_MS);
     return donor;
   };
@@ -50,7 +48,7 @@ longTest("a transfer survives kill -9 of its receiver and of its sender, and lea
     await cluster.kill(["C"]);
     const { state } = readState(path)!;
     if (state.snapshot.digest?.keys !== 0) {
-      assertEquals(loadRows(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS, "a part was saved");
+      assertEquals(savedContents(path).rows.size, KEYS, "a part was saved");
       return false;
     }
     // The next transfer would overwrite segments with the usual names.
@@ -73,8 +71,8 @@ longTest("a transfer survives kill -9 of its receiver and of its sender, and lea
     timeoutMs: WAIT_MS,
   });
   await cluster.kill(["C"], "SIGTERM");
-  const { state } = readState(path)!;
-  assertEquals(loadRows(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS);
-  assertEquals(files(), segmentNames(state.log!).map((name) => `${name}.json`));
-  assert(state.log!.next > 1);
+  const { checkpoint } = readState(path)!;
+  assertEquals(savedContents(path).rows.size, KEYS);
+  assertEquals(files(), readJournals(checkpoint, new LogDirectories(path)).names.map((name) => `${name}.json`).sort());
+  assert(checkpoint.log!.next > 1);
 });

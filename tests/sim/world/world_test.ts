@@ -75,21 +75,6 @@ Deno.test("a node refuses to start after a bit flips in its state file", () => {
   }
 });
 
-Deno.test("the last durable state survives a torn save plus one corrupt copy", () => {
-  for (let seed = 0; seed < 30; seed++) {
-    const disk = new SimDisk();
-    disk.durable = "0";
-    for (const text of ["1", "2"]) {
-      disk.save(text, () => {});
-      disk.complete();
-    }
-    disk.save("3", () => {});
-    disk.crash(new Random(seed), false);
-    assertEquals([disk.spoil(), disk.spoil()], [true, false], "one copy is damaged at a time");
-    assertEquals([disk.durable, disk.rotten], ["2", false]);
-  }
-});
-
 Deno.test("an unreadable state file is a violation unless corruption was injected", () => {
   const world = manualWorld({ shortcuts: [...IMMEDIATE, "saves"] });
   ask(world, "A", "x");

@@ -1,9 +1,7 @@
 // Failures of unlock and close. They must not skip the other steps, hide an error, or fail a clean exit.
 import { runNode } from "../../../src/embed/run_node.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
-import { exists } from "../../../src/system/storage/atomic_file.ts";
-import { SpareFile, sparePath } from "../../../src/system/storage/spare_file.ts";
-import { REAL_HOST, StateStore } from "../../../src/system/storage/state_store.ts";
+import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
@@ -45,14 +43,4 @@ systemTest("a failed close does not hide that the node is already running", () =
   using _faults = failing("close");
   assertThrows(() => StateStore.open(store.path), StateError, "already running");
   store.close();
-});
-
-systemTest("a discarded spare file is removed even if its close fails", async () => {
-  using directory = temporaryDirectory("paxos-closing-");
-  const path = `${directory.path}/A.json`;
-  const spare = new SpareFile(REAL_HOST, path, 4096);
-  await spare.finished;
-  using _faults = failing("close");
-  spare.discard();
-  assertEquals(exists(REAL_HOST, sparePath(path)), false);
 });

@@ -1,8 +1,7 @@
-// Drives the real storage code like a server does, with tiny segments and without the protocol.
-import type { LoggedNode } from "../../../src/node/log/change_log.ts";
-import type { NodeState } from "../../../src/node/node_state.ts";
+// Drives the real storage code like a server does, with tiny files and without the protocol.
+import type { LoggedNode } from "../../../src/node/log/journal.ts";
+import type { NodeState, Owner } from "../../../src/node/node_state.ts";
 import { DEFAULT_SIZES, type Sizes } from "../../../src/node/sizes.ts";
-import { Stage } from "../../../src/node/replication/transfer/stage.ts";
 import { StateSaver } from "../../../src/server/host/state_saver.ts";
 import { ChainState } from "../../../src/store/chain_state.ts";
 import type { Draft } from "../../../src/common/draft.ts";
@@ -11,6 +10,9 @@ import { Members } from "../../../src/store/members.ts";
 import { MISSING, type Summary } from "../../../src/store/snapshot.ts";
 import type { Step } from "../../../src/store/steps.ts";
 import type { Machine } from "../../../src/system/storage/atomic_file.ts";
+import { readCheckpoint } from "../../../src/system/storage/legacy/border.ts";
+import { decodeStoredFile } from "../../../src/system/storage/legacy/stored_file.ts";
+import { ignoreErrors } from "../../../src/system/platform/errors.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import type { CrashDisk } from "./crash_disk.ts";
 import { BASE, OWNER } from "./sample_state.ts";
@@ -21,15 +23,17 @@ export { OWNER };
 const KEYS = ["a", "b", "c", "d", "e", "f", "g", "h", "é", "\ud800", "\uffff", "😀"];
 
 export class LoggedHost {
-  readonly state = new ChainState(new Members([["A", "A"]]));
-  readonly sizes: Draft<Sizes> = { ...DEFAULT_SIZES, segment: 350, tail: 1400, kept: 1000 };
-  readonly transfer: { stage: Stage | null } = { stage: null };
-  readonly replication = { transfer: this.transfer };
+  readonly state = new ChainState(new Members([]));
+  readonly sizes: Draft<Sizes> = { ...DEFAULT_SIZES, segment: 350, journal: 40_000 };
   readonly membership = { voter: { storageId: BASE.memory } };
   readonly saver: StateSaver;
   readonly store: StateStore;
+  readonly owner: Owner;
+  readonly warnings: string[] = [];
   instanceNumber = BASE.instanceNumber;
   acceptor = BASE.acceptor;
+  /** Further fields of the state, as a strategy adds them. */
+  fields: object = {};
   /** What a restart may find: the last acknowledged state, and the one being saved. */
   allowed: readonly (string | null)[];
   #failure: Error | null = null;
@@ -38,24 +42,37 @@ export class LoggedHost {
     this.allowed = allowed;
     this.state.restore(BASE.snapshot);
     this.store = StateStore.open(PATH, { files: disk, os });
-    this.saver = new StateSaver(this as unknown as LoggedNode & LoggedHost, this.store, OWNER);
+    const stored = disk.files.includes(PATH) && ignoreErrors(() => decodeStoredFile(disk.readFileSync(PATH)));
+    this.owner = stored ? stored.owner : OWNER;
+    const node = this as unknown as LoggedNode & LoggedHost;
+    this.saver = new StateSaver(node, this.store, this.owner, (text) => this.warnings.push(text));
+  }
+
+  /** Adds two members, so that the node writes only one copy. */
+  withPeers(): this {
+    const members = ["A", "B", "C"].map((name) => ({ name, address: name, memory: `${name}0`, since: 0 }));
+    this.state.restore({ ...BASE.snapshot, members: { members, removed: [] } });
+    return this;
   }
 
   save(): NodeState {
-    return { ...BASE, instanceNumber: this.instanceNumber, acceptor: this.acceptor, snapshot: this.state.summary() };
+    const { instanceNumber, acceptor } = this;
+    return { ...BASE, ...this.fields, instanceNumber, acceptor, snapshot: this.state.summary() };
   }
 
   /** Everything that must survive, including all keys. */
   get text(): string {
-    return JSON.stringify({ ...this.save(), snapshot: this.state.save(), digest: this.state.contents?.digest });
+    return JSON.stringify({ ...this.save(), snapshot: this.state.save(), digest: this.state.contents.digest });
   }
 
   /** Returns `text` as it was loaded; `null` without a state file. */
-  load(joins = false): string | null {
-    const saved = this.saver.load(joins);
-    if (saved === null) return null;
-    this.state.restore(saved.snapshot);
-    ({ instanceNumber: this.instanceNumber, acceptor: this.acceptor } = saved);
+  load(): string | null {
+    const checkpoint = readCheckpoint(this.store, this.owner);
+    if (checkpoint === null) return null;
+    const { snapshot, instanceNumber, acceptor, ...fields } = this.saver.load(checkpoint);
+    this.state.restore(snapshot);
+    this.membership.voter.storageId = fields.memory;
+    Object.assign(this, { instanceNumber, acceptor, fields });
     return this.text;
   }
 
@@ -65,8 +82,8 @@ export class LoggedHost {
     const { text } = this;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.allowed = [...this.allowed, text];
-    this.saver.failed = (error) => this.#failure = error;
-    this.saver.changeLog.save(this.save(), (error) => {
+    this.saver.failed = (error) => reject(this.#failure = error);
+    this.saver.save(this.save(), (error) => {
       if (error !== null) return reject(error);
       this.allowed = [text];
       resolve();
@@ -77,50 +94,56 @@ export class LoggedHost {
 
   apply(entry: Entry): void {
     for (const result of this.state.apply(entry, this.instanceNumber++)) assertApplied(result);
+    this.acceptor = { ...this.acceptor, acceptedId: null, acceptedValue: null };
   }
 
-  /** Writes or deletes a few keys, some with a lease. */
-  change(): void {
+  /** Returns an entry that writes or deletes a few keys, some with a lease. */
+  nextEntry(bytes = 0): Entry {
     const { random } = this.disk;
     const pick = () => KEYS[Math.floor(random() * KEYS.length)]!;
     const session = [0, "s", this.instanceNumber] as const;
     const value = `v${this.instanceNumber}`;
-    const steps: Step[] = [{ op: "set", key: pick(), value }, { op: "set", key: pick(), value }];
+    const steps: Step[] = [{ op: "set", key: pick(), value: value.padEnd(bytes, "é") }, {
+      op: "set",
+      key: pick(),
+      value,
+    }];
     if (random() < 0.4) steps.push({ op: "delete", key: pick() });
     if (random() < 0.2) {
       steps.push({ op: "grant", lease: value, ttlMs: 1000 }, { op: "set", key: pick(), value, lease: value });
     }
-    this.apply(entryOf({ value: null, steps, session }));
+    return entryOf({ value: null, steps, session });
   }
 
-  /** Votes for a value of this size, which fills the slots of the state file. */
-  accept(bytes: number): void {
+  change(): void {
+    this.apply(this.nextEntry());
+  }
+
+  /** Learns that its last vote was chosen, and votes in the next instance. */
+  vote(entry?: Entry, bytes = 0): void {
+    if (this.acceptor.acceptedValue !== null) this.apply(this.acceptor.acceptedValue);
     const id = { number: this.instanceNumber, node: "A" };
-    const acceptedValue = entryOf({ value: String(this.instanceNumber).padEnd(bytes, "x"), session: [0, "t", 1] });
-    this.acceptor = { promisedId: id, acceptedId: id, acceptedValue };
+    this.acceptor = { promisedId: id, acceptedId: id, acceptedValue: entry ?? this.nextEntry(bytes) };
   }
 
-  /** Receives another store in pages while the donor changes it, and installs it unless the transfer is abandoned. */
-  async receive(isAbandoned: boolean): Promise<void> {
+  /** Votes and saves this many times. */
+  async votes(count: number, bytes = 0): Promise<void> {
+    for (; count > 0; count--) {
+      this.vote(undefined, bytes);
+      await this.commit();
+    }
+  }
+
+  /** Installs the snapshot of a peer that is some instances ahead, with its changes or with a new store. */
+  catchUp(instances: number, by: "changes" | "store"): void {
     const donor = new LoggedHost(this.disk.afterKill());
     donor.state.restore(this.state.save());
     donor.instanceNumber = this.instanceNumber;
-    for (let count = 0; count < 5; count++) donor.change();
-    const stage = this.transfer.stage = new Stage("first", null);
-    const contents = donor.state.contents!;
-    while (stage.cursor !== null) {
-      donor.change();
-      const since = stage.upTo ?? donor.instanceNumber;
-      const changes = [...contents.history.since(since)].map(([record]) => record);
-      stage.add({ since, upTo: donor.instanceNumber, changes, page: contents.page(stage.cursor, 500)[0] }, null);
-      this.saver.changeLog.advance();
-      await this.commit();
-    }
-    this.transfer.stage = null;
-    if (!isAbandoned) {
-      this.state.restore({ ...donor.state.summary(), [MISSING]: stage.contents } as Summary);
-      this.instanceNumber = donor.instanceNumber;
-    }
-    await this.commit();
+    for (let count = 0; count < instances; count++) donor.change();
+    const { contents } = donor.state;
+    const missing = by === "store" ? contents : [...contents.history.since(0)].map(([record]) => record);
+    this.state.restore({ ...donor.state.summary(), [MISSING]: missing } as Summary);
+    this.instanceNumber = donor.instanceNumber;
+    this.acceptor = { ...this.acceptor, acceptedId: null, acceptedValue: null };
   }
 }

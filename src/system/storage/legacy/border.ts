@@ -3,14 +3,13 @@
 // Nodes must not convert their own files: one may have applied an entry under the old rules that the others still hold
 // as a vote, and would apply under today's. A file of 0.9 opens because its vote has the same effect here as there.
 import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
-import type { SegmentFiles } from "../../../node/log/segment.ts";
-import { type Owner, StateDamage } from "../../../node/node_state.ts";
+import type { LogReader } from "../../../node/log/files.ts";
+import { type NodeState, type Owner, StateDamage } from "../../../node/node_state.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { exists, type Machine, readIfExists } from "../atomic_file.ts";
-import { startError } from "../saved_state.ts";
-import { SegmentStore } from "../segment_files.ts";
-import { damageError, nameBeforeRecovery, REAL_HOST, statePath, StateStore } from "../state_store.ts";
+import { LogDirectories } from "../log_directory.ts";
+import { nameToSetAside, REAL_HOST, statePath, StateStore } from "../state_store.ts";
 import { format1Path } from "./format_1.ts";
 import { decodeStoredFile } from "./stored_file.ts";
 import { hasStoredIndexes } from "./stored_indexes.ts";
@@ -18,34 +17,28 @@ import { type StoredState, VERSION_OF_0_9, versionOf, whyCodeIsNeeded } from "./
 
 export const AT_FORMAT_1_PATH = "it is from before release 0.1, which moved the state files into a directory";
 
-/**
- * Locks the state file of a node that is starting. Throws a `ReportedError`, and leaves the state as it is, unless the
- * node has no file or one that it can open in place.
- */
+/** Locks the state file of a node that is starting. Throws a `ReportedError` if the file is elsewhere. */
 export function openStateStore(stateDir: string, owner: Owner, machine: Machine = REAL_HOST): StateStore {
   const path = statePath(stateDir, owner.cluster, owner.name);
   const found = findStateFile(stateDir, owner, machine);
   if (found !== path) throw refusal(found, owner.name, AT_FORMAT_1_PATH, machine);
-  // The file is checked under the lock, because the old program could otherwise vote once more.
-  const store = StateStore.open(path, machine);
-  try {
-    const bytes = readIfExists(machine, path);
-    const state = bytes && stateIn(bytes, path, owner);
-    const reason = state && whyConversionIsNeeded(state, new SegmentStore(path, machine));
-    if (reason !== null) throw refusal(path, owner.name, reason, machine);
-    return store;
-  } catch (error) {
-    store.close();
-    throw error instanceof StateDamage ? startError(error, owner, path) : error;
-  }
+  return StateStore.open(path, machine);
 }
 
-function stateIn(bytes: Uint8Array, path: string, owner: Owner): StoredState {
-  try {
-    return decodeStoredFile(bytes, owner).state;
-  } catch (error) {
-    throw error instanceof StateDamage && error.kind === "damaged" ? damageError(path, error.message) : error;
-  }
+/**
+ * Returns the state file as a checkpoint; `null` if there is none. One of format 5 is a checkpoint without a journal,
+ * whose segments stay in place, so converting it takes one rename. Changes nothing. Throws `StateDamage`, or a
+ * `ConfigurationError` if the node cannot open the file in place.
+ */
+export function readCheckpoint(store: StateStore, owner: Owner): NodeState | null {
+  const { path, machine } = store;
+  // The file is read under the lock, because the old program could otherwise vote once more.
+  const bytes = store.load();
+  if (bytes === null) return null;
+  const { state } = decodeStoredFile(bytes, owner);
+  const reason = whyConversionIsNeeded(state, new LogDirectories(path, machine));
+  if (reason !== null) throw refusal(path, owner.name, reason, machine);
+  return state as NodeState;
 }
 
 /** Returns the usual path of a node's state file, unless it has a file only where format 1 kept it. */
@@ -67,10 +60,10 @@ function isOfOtherCluster(bytes: Uint8Array, cluster: string): boolean {
 }
 
 /** Returns why a node cannot open this state in place; `null` if it can. Throws `StateDamage`. */
-export function whyConversionIsNeeded(state: StoredState, segments: Pick<SegmentFiles, "read">): string | null {
+export function whyConversionIsNeeded(state: StoredState, segments: Pick<LogReader, "read">): string | null {
   const { snapshot, snapshot: { members: { members } }, acceptor: { acceptedValue: vote }, log } = state;
   const version = versionOf(snapshot);
-  if (version === PROTOCOL_VERSION) return null;
+  if (version === PROTOCOL_VERSION || log?.journal !== undefined) return null;
   if (state.instanceNumber === 0) return "an earlier release wrote it before the node had learned its first entry";
   if (version !== VERSION_OF_0_9) return `an earlier release wrote it under protocol version ${version}`;
   if (snapshot.quota === undefined || log === undefined) {
@@ -87,7 +80,7 @@ export function whyConversionIsNeeded(state: StoredState, segments: Pick<Segment
 
 /** Tells the operator what to do with a file that needs a conversion. */
 export function conversionAdvice(path: string, name: string, machine: Machine = REAL_HOST): string {
-  const rename = `mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}`;
+  const rename = `mv -i ${quoted(path)} ${quoted(nameToSetAside(path, "before-recovery", machine))}`;
   return `stop all nodes, and convert the cluster once, on one host: paxos recover ${name} --from ${quoted(path)}, ` +
     "with another --from for a copy of each other node's state file. If the cluster already serves with this " +
     `release, run ${rename} instead, and start this node with --join`;

@@ -2,8 +2,9 @@
 // and the other nodes copy the result, so the replicas cannot diverge.
 import { instanceAfter } from "../../../protocol/instance_numbers.ts";
 import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
-import { loadRows } from "../../../node/log/change_log.ts";
-import { type Segment, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
+import { loadState } from "../../../node/log/replay.ts";
+import { segmentsOfStore } from "../../../node/log/segment_source.ts";
+import { type LogReader, segmentNames } from "../../../node/log/files.ts";
 import type { NodeState } from "../../../node/node_state.ts";
 import { DEFAULT_SIZES } from "../../../node/sizes.ts";
 import { MachineState } from "../../../machine/run/machine_state.ts";
@@ -13,12 +14,11 @@ import { DEFAULT_QUOTA_BYTES } from "../../../store/limits.ts";
 import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import { Members } from "../../../store/members.ts";
 import type { Snapshot } from "../../../store/snapshot.ts";
-import type { Cursor } from "../../../store/rows/changes.ts";
 import type { Contents } from "../../../store/rows/contents.ts";
 import { withValue } from "../../../store/rows/row.ts";
 import type { Row } from "../../../store/steps.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
-import { segmentOfPage, type Survivor } from "../recovery.ts";
+import type { Survivor } from "../recovery.ts";
 import { TRANSACTIONS, whyEffectIsUnknown } from "./old_rules.ts";
 import { checkName, isOpaque, type NextMachine, partsOf, storeOpaque } from "./opaque_state.ts";
 import { hasStoredIndexes, withoutStoredIndexes } from "./stored_indexes.ts";
@@ -44,16 +44,15 @@ export interface Conversion extends Survivor {
   readonly wasOpaque: boolean;
 }
 
-type Files = Pick<SegmentFiles, "read">;
-
 /**
  * Returns the state after the vote, which is applied in its own instance, so that its revisions are those that clients
- * have seen. Changes no file. Throws `StateDamage`, or a `ConfigurationError` in place of any guess.
+ * have seen. The caller must have replayed any journal. Changes no file. Throws `StateDamage`, or a
+ * `ConfigurationError` in place of any guess.
  */
 export function convert(
   stored: StoredState,
   vote: StoredEntry | null,
-  files: Files,
+  files: LogReader,
   { emptyMachine, next, keepsVote = false, holdWork, mustHold = false }: ConversionOptions,
 ): Conversion {
   const { instanceNumber, snapshot: old, log, predecessors = [] } = stored;
@@ -87,7 +86,7 @@ export function convert(
   }
 
   const state = new MachineState(new Members([]), runs && emptyMachine(runs.name));
-  state.restore(loadRows({ ...stored, snapshot } as NodeState, files).snapshot);
+  state.restore(loadState({ ...stored, snapshot } as NodeState, files).state.snapshot);
   const contents = state.contents!;
   let keptVote: string | undefined;
   let hasAppliedVote = false;
@@ -105,7 +104,7 @@ export function convert(
   }
   if (runs !== undefined) dropStoredIndexes(contents, instanceNumber);
   if (runs !== undefined && (mustHold || keptVote !== undefined)) holdWork?.(state);
-  const segments = [...pagesOf(contents)];
+  const segments = Array.from(segmentsOfStore(contents, [], 2 * DEFAULT_SIZES.segment), ([segment]) => segment);
   return {
     ...common,
     hasAppliedVote,
@@ -163,13 +162,4 @@ function dropStoredIndexes(contents: Contents, instanceNumber: number): void {
     const value = withoutStoredIndexes(row[0], row[1]);
     if (value !== row[1]) contents.replay([value === null ? [row[0], null, instanceNumber, 0] : withValue(row, value)]);
   }
-}
-
-function* pagesOf(contents: Contents): Generator<Segment, void> {
-  let cursor: Cursor = "";
-  do {
-    const [page, weight] = contents.page(cursor, 2 * DEFAULT_SIZES.segment);
-    yield segmentOfPage(page, weight);
-    cursor = page.next;
-  } while (cursor !== "");
 }

@@ -1,11 +1,11 @@
 // Reads state files of format 1, which predates release 0.1. This module does no I/O.
 import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
 import type { SessionTag } from "../../../store/operations.ts";
 import { tryParse } from "../../../common/json.ts";
 import type { SessionState } from "../../../store/sessions.ts";
 import type { ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { join } from "../../platform/paths.ts";
-import { checksumOf } from "../segment_format.ts";
 import type { StoredEntry, StoredFile, StoredState } from "./stored_state.ts";
 
 /** Used to derive the storage IDs and session IDs that format 1 lacked, identically on every node. */
@@ -53,7 +53,8 @@ function parse(bytes: Uint8Array): Format1 | null {
   const text = decoder.decode(bytes);
   const isIntact = (text: string) => {
     const [trailer, sum] = /,"checksum":"([0-9a-f]{8})"\}\n$/.exec(text) ?? [];
-    return trailer !== undefined && checksumOf(Buffer.from(text.slice(0, -trailer.length), "utf16le")) === sum;
+    return trailer !== undefined &&
+      crc32(Buffer.from(text.slice(0, -trailer.length), "utf16le")) === parseInt(sum!, 16);
   };
   if (isIntact(text)) return JSON.parse(text);
   // A node that was killed left two slots, and the newest intact one wins. A truncated file has no slot boundary in its

@@ -1,17 +1,19 @@
 // Reads a state file of any release, without locking or changing it.
 import { Buffer } from "node:buffer";
 import { PROTOCOL_VERSION } from "../../../store/protocol_version.ts";
-import { checkInvariants, type NodeState, type Owner, StateDamage } from "../../../node/node_state.ts";
+import { readJournals } from "../../../node/log/replay.ts";
+import { checkInvariants, type NodeState, type Owner, STATE_FORMAT, StateDamage } from "../../../node/node_state.ts";
 import { tryParse } from "../../../common/json.ts";
 import { absentAsNull, type Machine } from "../atomic_file.ts";
-import { newestText } from "../state_slots.ts";
-import { REAL_HOST } from "../state_store.ts";
+import { newestText } from "./state_slots.ts";
+import { LogDirectories } from "../log_directory.ts";
+import { decodeStateFile, REAL_HOST } from "../state_store.ts";
 import { readFormat1 } from "./format_1.ts";
 import { type StoredFile, type StoredState, versionOf } from "./stored_state.ts";
 import { newestWholeState } from "./whole_slots.ts";
 
 /** The formats that state their number. Formats 4 and 5 have the same slots, and differ in where the rows may be. */
-const FORMATS = [2, 3, 4, 5];
+const FORMATS = [2, 3, 4, 5, STATE_FORMAT];
 
 /** How often to read a file that keeps changing, before it counts as damaged. */
 const MAX_READS = 20;
@@ -36,6 +38,28 @@ export function readStoredFile(path: string, expected?: Owner, { files }: Machin
   }
 }
 
+/**
+ * Like `readStoredFile`, with the saves in the journals, as `readJournals` returns them. A running node may delete a
+ * journal meanwhile, so damage counts only if the state file still names it.
+ */
+export function readLatestState(path: string, expected?: Owner): StoredState | null {
+  for (let found = readStoredFile(path, expected)?.state; found !== undefined;) {
+    try {
+      return latestState(found, new LogDirectories(path));
+    } catch (error) {
+      const before = found.log?.journal?.generation;
+      found = readStoredFile(path, expected)?.state;
+      if (found?.log?.journal?.generation === before) throw error;
+    }
+  }
+  return null;
+}
+
+/** Adds the saves in the journals to the content of a state file. Throws `StateDamage`. */
+export function latestState(checkpoint: StoredState, files: LogDirectories): StoredState {
+  return checkpoint.log?.journal === undefined ? checkpoint : readJournals(checkpoint as NodeState, files).state;
+}
+
 /** Throws `StateDamage`. `isChanging` says that a node was saving while the bytes were read. */
 export function decodeStoredFile(bytes: Uint8Array, expected?: Owner, isChanging = false): StoredFile {
   const { state, owner } = readFormat1(bytes, expected?.cluster ?? "") ?? decodeSlots(bytes, isChanging);
@@ -52,7 +76,10 @@ export function decodeStoredFile(bytes: Uint8Array, expected?: Owner, isChanging
 }
 
 function decodeSlots(bytes: Uint8Array, isChanging: boolean): StoredFile {
-  const newest = newestWholeState(bytes, isChanging) ?? newestText(bytes, isChanging);
+  const text = decodeStateFile(bytes);
+  // The slots of earlier formats begin like today's copies, but the first intact one need not be the newest.
+  const hasSlots = text === null || /^\{"format":[2-5],/.test(text);
+  const newest = hasSlots ? newestWholeState(bytes, isChanging) ?? newestText(bytes, isChanging) : { text };
   if ("damage" in newest) throw new StateDamage("damaged", newest.damage);
   const json = tryParse(newest.text);
   if (json === null) throw new StateDamage("damaged", "it is not JSON");

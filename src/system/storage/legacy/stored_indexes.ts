@@ -1,5 +1,5 @@
 // Release 0.7 stored the entries of indexes as rows. Nodes now compute them, and would never delete such rows.
-import { type LogState, type SegmentFiles, segmentNames } from "../../../node/log/segment.ts";
+import { type LogReader, type LogState, segmentNames } from "../../../node/log/files.ts";
 import { tryParse } from "../../../common/json.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
 import { type Change, isKeyChange } from "../../../store/rows/changes.ts";
@@ -21,7 +21,7 @@ export function withoutStoredIndexes(key: string, value: string): string | null 
 }
 
 /** Replays the log of a machine for those rows only, with one segment in memory at a time. Throws `StateDamage`. */
-export function hasStoredIndexes(log: LogState, files: Pick<SegmentFiles, "read">): boolean {
+export function hasStoredIndexes(log: LogState, files: Pick<LogReader, "read">): boolean {
   const keys = new Set<string>();
   const replay = (changes: readonly Change[]) => {
     for (const [key, value] of changes.filter(isKeyChange)) {

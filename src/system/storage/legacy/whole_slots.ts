@@ -2,8 +2,7 @@
 //
 // A slot is a header line with a checksum, the state as JSON, padding spaces and a newline. Release 0.1 wrote two
 // slots. Later ones wrote four, and ended each with a tab, so that half a file does not pass for one with two slots.
-import { COPIES } from "../../../node/log/state_copies.ts";
-import { checkedBody, isLogStub, newestOf, type Slot, slotsOf } from "../state_slots.ts";
+import { checkedBody, COPIES, isLogStub, newestOf, type Slot, slotsOf } from "./state_slots.ts";
 
 const NEWLINE = 0x0a;
 const TAB = 0x09;

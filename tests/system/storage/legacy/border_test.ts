@@ -5,10 +5,11 @@ import { cpSync, readdirSync } from "node:fs";
 import { runNode } from "../../../../src/embed/run_node.ts";
 import { collection, machine } from "../../../../src/machine/machine.ts";
 import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
-import { ConfigurationError, StateError } from "../../../../src/system/platform/errors.ts";
-import { openStateStore, whyConversionIsNeeded } from "../../../../src/system/storage/legacy/border.ts";
+import { ConfigurationError } from "../../../../src/system/platform/errors.ts";
+import { type Owner, StateDamage } from "../../../../src/node/node_state.ts";
+import { openStateStore, readCheckpoint, whyConversionIsNeeded } from "../../../../src/system/storage/legacy/border.ts";
 import type { StoredState } from "../../../../src/system/storage/legacy/stored_state.ts";
-import { SegmentStore } from "../../../../src/system/storage/segment_files.ts";
+import { LogDirectories } from "../../../../src/system/storage/log_directory.ts";
 import { statePath, StateStore } from "../../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../../../assert.ts";
@@ -43,6 +44,15 @@ function contentsOf(directory: string): unknown[] {
   });
 }
 
+function openAndRead(stateDir: string, owner: Owner): void {
+  const store = openStateStore(stateDir, owner);
+  try {
+    readCheckpoint(store, owner);
+  } finally {
+    store.close();
+  }
+}
+
 for (const recording of stateRecordings()) {
   const verdict = opensInPlace(recording) ? "open in place" : "are refused with the command that converts them";
   systemTest(`the files of ${recording} ${verdict}, and stay as they are`, () => {
@@ -50,7 +60,7 @@ for (const recording of stateRecordings()) {
     const before = contentsOf(directory.path);
     const { cluster, files } = filesOf(recording);
     for (const [name, path] of files) {
-      const open = () => openStateStore(directory.path, { name, cluster }).close();
+      const open = () => openAndRead(directory.path, { name, cluster });
       const copy = path.replace(pathOf(recording), directory.path);
       if (opensInPlace(recording)) open();
       // A second start shows that the first has released the lock, and left nothing that hides the file.
@@ -100,7 +110,7 @@ systemTest("runNode refuses an old state file, and names the command", async () 
 systemTest("a 0.9 file needs conversion if most members never ran, a vote is an upgrade, or it has indexes", () => {
   const reasonFor = (recording: string, change: (state: StoredState) => object) => {
     const { path, state } = recordedFile(recording, "A");
-    return whyConversionIsNeeded({ ...state, ...change(state) }, new SegmentStore(path)) ?? "";
+    return whyConversionIsNeeded({ ...state, ...change(state) }, new LogDirectories(path)) ?? "";
   };
   const withOneSeat = ({ snapshot }: StoredState) => {
     const members = snapshot.members.members.map((member, at) => at === 0 ? member : { ...member, memory: null });
@@ -120,17 +130,17 @@ systemTest("a 0.9 file needs conversion if most members never ran, a vote is an 
 systemTest("a file of this protocol always opens, and that of a higher one is refused as newer", () => {
   using directory = temporaryDirectory("paxos-test-");
   const path = statePath(directory.path, OWNER.cluster, OWNER.name);
-  openStateStore(directory.path, OWNER).close();
+  openAndRead(directory.path, OWNER);
   Deno.writeFileSync(path, newerFile({ instanceNumber: 0 }));
-  openStateStore(directory.path, OWNER).close();
+  openAndRead(directory.path, OWNER);
   Deno.writeFileSync(path, newerFile({ snapshot: { ...BASE.snapshot, version: PROTOCOL_VERSION + 1 } }));
-  const { message } = assertThrows(() => openStateStore(directory.path, OWNER), ConfigurationError, "newer release");
+  const { message } = assertThrows(() => openAndRead(directory.path, OWNER), StateDamage, "newer release");
   assert(!message.includes("recover"), message);
 });
 
 systemTest("a file at the format 1 path blocks the start even if damaged, unless a current state file exists", () => {
   using directory = copyOf("8854041/state");
-  const open = () => openStateStore(directory.path, OWNER).close();
+  const open = () => openAndRead(directory.path, OWNER);
   const usual = statePath(directory.path, OWNER.cluster, "A");
   // An interrupted recovery leaves the lock file.
   StateStore.open(usual).close();
@@ -145,11 +155,11 @@ systemTest("a truncated file of any format is refused as damaged", () => {
   for (const recording of ["8854041/killed", "ed101d4/state", "cc7f528/full", "0.4.0/state", "e2bfcbf/full"]) {
     using directory = temporaryDirectory("paxos-test-");
     const owner = { name: "A", cluster: "recorded" };
-    openStateStore(directory.path, owner).close();
+    openAndRead(directory.path, owner);
     const bytes = Deno.readFileSync(filesOf(recording).files.get("A")!);
     for (const eighths of [0, 1, 3, 4, 5, 7]) {
       Deno.writeFileSync(statePath(directory.path, "recorded", "A"), bytes.subarray(0, eighths * bytes.length / 8));
-      assertThrows(() => openStateStore(directory.path, owner), StateError, "is damaged");
+      assertEquals(assertThrows(() => openAndRead(directory.path, owner), StateDamage).kind, "damaged");
     }
   }
 });

@@ -1,17 +1,14 @@
 // The directory ../format_5 has the files of a node of commit d26cd3b that was killed. Never write them again.
-import { loadRows } from "../../../../src/node/log/change_log.ts";
 import { ChainState } from "../../../../src/store/chain_state.ts";
 import { PROTOCOL_VERSION } from "../../../../src/store/protocol_version.ts";
 import { Members } from "../../../../src/store/members.ts";
-import type { NodeState } from "../../../../src/node/node_state.ts";
-import { readStoredFile } from "../../../../src/system/storage/legacy/stored_file.ts";
-import { SegmentStore } from "../../../../src/system/storage/segment_files.ts";
 import { assertEquals } from "../../../assert.ts";
 import { systemTest } from "../../../permissions.ts";
+import { loadSaved } from "../../../support/saved_state.ts";
 
 systemTest("the first state file and segment of format 5 open with all keys, leases and history", () => {
   const path = `${import.meta.dirname}/../format_5/A.json`;
-  const { snapshot } = loadRows(readStoredFile(path)!.state as NodeState, new SegmentStore(path));
+  const { snapshot } = loadSaved(path);
   const state = new ChainState(new Members(new Map()));
   state.restore({ ...snapshot, version: PROTOCOL_VERSION });
   const { rows, leases, contents, history } = state.store!;

@@ -1,63 +1,47 @@
-// The state file's layout: four slots of equal size, each holding a complete state. This module does no I/O.
+// Reads state files of formats 4 and 5: four slots of equal size, each with a complete state. This module does no I/O.
 //
 // A slot begins with a header line, `{"save":NUMBER,"bytes":LENGTH,"checksum":"..."}`, which covers a stub with the
 // size of the slot. A checkpoint follows, then one patch per line, and a trailer that has the shape of a header and
-// covers everything before it. `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
+// covers everything before it. Each save overwrote the older of two pairs of slots.
 import * as zlib from "node:zlib";
-import { COPIES, newestSave } from "../../node/log/state_copies.ts";
 import { applyPatch, type Patch } from "./json_patch.ts";
-import { fromJson } from "../../common/json.ts";
+import { fromJson } from "../../../common/json.ts";
 
+export const COPIES = 4;
 const NEWLINE = 0x0a;
 const MIN_HALF_BYTES = 4096;
 const LOG_STUB = /^\{"format":4,"slotBytes":\d+\}$/;
 const TRAILER_INITIAL = "save".charCodeAt(0);
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-const encoder = new TextEncoder();
-export const MAX_HEADER_BYTES = 80;
+const MAX_HEADER_BYTES = 80;
 const HEADER = /^\{"save":(\d{1,16}),"bytes":(\d{1,9}),"checksum":"[0-9a-f]{8}"\}/;
 
-/** Returns the lines before the checkpoint in a slot. */
-export function logPreamble(slotBytes: number): string {
-  const stub = JSON.stringify({ format: 4, slotBytes });
-  return `${headerOf(0, encoder.encode(stub))}\n${stub}\n`;
-}
-
 /** Returns the line that ends a log. `sum` is the CRC-32 of the `bytes` bytes before it. */
-export function logTrailer(save: number, bytes: number, sum: number): string {
+function logTrailer(save: number, bytes: number, sum: number): string {
   const numbers = `{"save":${save},"bytes":${bytes},`;
   return `${numbers}"checksum":"${zlib.crc32(numbers, sum).toString(16).padStart(8, "0")}"}`;
 }
 
-/**
- * Returns the newest state in a file, or a description of the damage. `loneSlot` is set if only that slot has the
- * newest log.
- */
-export function newestText(
-  file: Uint8Array,
-  isChanging = false,
-): { text: string; loneSlot?: number } | { damage: string } {
+/** Returns the newest state in a file, or a description of the damage. */
+export function newestText(file: Uint8Array, isChanging = false): { text: string } | { damage: string } {
   const slot = newestSlot(file, isChanging);
   if ("damage" in slot) return slot;
   const [checkpoint, ...log] = decoder.decode(slot.body).split("\n").map(fromJson<{ patch: Patch }>);
   const state = log.reduce((state: unknown, { patch }) => applyPatch(state, patch), checkpoint);
-  return { text: JSON.stringify(state), ...(slot.indexes.length === 1 && { loneSlot: slot.indexes[0]! }) };
+  return { text: JSON.stringify(state) };
 }
 
 export interface Slot {
   readonly save: number;
-  /** The line whose checksum identifies the content. */
-  readonly line: string;
   readonly body: Uint8Array;
   /** The sizes that a file with this slot can have. */
   readonly fileSizes: readonly number[];
 }
 
-/** The slot with the newest save, and the indexes of its copies. */
-type Newest = Slot & { indexes: number[] } | { damage: string };
+type Newest = Slot | { damage: string };
 
 /** `isChanging` says that a node was saving while the file was read, so its slots may be many saves apart. */
-export function newestSlot(file: Uint8Array, isChanging = false): Newest {
+function newestSlot(file: Uint8Array, isChanging = false): Newest {
   const slots = slotsOf(file, decodeLog);
   const isWhole = slots.some((slot) => slot?.fileSizes.includes(file.length));
   const isUnwritten = (end: number) => file[end - 1] !== NEWLINE && file[end - file.length / COPIES - 1] !== NEWLINE;
@@ -85,9 +69,17 @@ export function newestOf(decoded: readonly (Slot | null)[], fileBytes: number, i
   }
   const saves = slots.map(({ save }) => save);
   const newest = slots.find(({ save }) => save === (isChanging ? Math.max(...saves) : newestSave(saves)));
-  if (newest === undefined) return { damage: `it holds the saves ${saves.join(", ")}, which are not consecutive` };
-  const indexes = decoded.flatMap((slot, index) => slot?.save === newest.save ? [index] : []);
-  return { ...newest, indexes };
+  return newest ?? { damage: `it holds the saves ${saves.join(", ")}, which are not consecutive` };
+}
+
+/**
+ * Returns the number of the newest save; `null` if too few copies are current. One copy may be far behind, because the
+ * disk has lost a write. If that is true for half of them, the newest save may be lost too.
+ */
+function newestSave(saves: readonly number[]): number | null {
+  const newest = Math.max(...saves);
+  const behind = saves.filter((save) => save < newest - 1);
+  return 2 * behind.length < saves.length ? newest : null;
 }
 
 /** Returns what the header at the start of `bytes` covers, and where that ends; `null` if its checksum is wrong. */
@@ -97,7 +89,7 @@ export function checkedBody(bytes: Uint8Array): Omit<Slot, "fileSizes"> & { end:
   const { save, line, length } = header;
   const end = line.length + 1 + length;
   const body = bytes.subarray(end - length, end);
-  return headerOf(save, body) === line ? { save, line, body, end } : null;
+  return headerOf(save, body) === line ? { save, body, end } : null;
 }
 
 export function isLogStub(body: Uint8Array): boolean {

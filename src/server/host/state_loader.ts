@@ -1,0 +1,78 @@
+// Loads a node's state at startup, or replaces one that it cannot use.
+import { readJournals } from "../../node/log/replay.ts";
+import { type NodeState, type Owner, StateDamage } from "../../node/node_state.ts";
+import type { ReplicatedValue } from "../../node/replicated_value.ts";
+import { dirname } from "../../system/platform/paths.ts";
+import { sleep } from "../../system/platform/steady_timers.ts";
+import { exists, removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
+import { logDirectory } from "../../system/storage/log_directory.ts";
+import { largeStoreOf, startError } from "../../system/storage/saved_state.ts";
+import { copyAside, type StateStore } from "../../system/storage/state_store.ts";
+import type { NodeLog } from "./log.ts";
+import type { StateSaver } from "./state_saver.ts";
+import { MIN_MEMBERS_TO_HEAL } from "../../node/log/checkpoints.ts";
+import { StateError } from "../../system/platform/errors.ts";
+
+export interface LoadOptions {
+  readonly node: ReplicatedValue;
+  readonly saver: StateSaver;
+  readonly log: NodeLog;
+  /** Returns the content of the state file; `null` if there is none. Throws `StateDamage`. */
+  readonly readCheckpoint: () => NodeState | null;
+  /** Whether a removed member starts from nothing. Its old promises no longer matter. */
+  readonly joins: boolean;
+}
+
+/** Returns the state to restore; `null` if there is none. Rejects with a `ReportedError` if the node cannot start. */
+export async function loadSavedState(options: LoadOptions): Promise<NodeState | null> {
+  const { saver, saver: { store, owner }, log, readCheckpoint, joins } = options;
+  let checkpoint: NodeState | null = null;
+  try {
+    if ((checkpoint = readCheckpoint()) === null) return null;
+    const large = largeStoreOf(checkpoint.snapshot);
+    if (large !== null) {
+      log.event({ kind: "notice", text: `node ${owner.name} loads ${large}, and then opens its port` });
+      // Loading blocks the event loop, so the log needs a turn first.
+      await sleep(0);
+    }
+    if (!joins || !wasRemoved(readJournals(checkpoint, saver.files).state, owner)) return saver.load(checkpoint);
+    removeIfExists(store.machine, store.path);
+    syncDirectory(store.machine, dirname(store.path));
+    saver.files.keepOnly(checkpoint.log?.directory ?? checkpoint.memory, []);
+    return null;
+  } catch (error) {
+    if (!(error instanceof StateDamage)) throw error;
+    if (error.kind !== "damaged" || lacksDirectory(checkpoint, store)) throw startError(error, owner, store.path);
+    const members = checkpoint?.snapshot.members.members ?? options.node.voters;
+    if (members.length >= MIN_MEMBERS_TO_HEAL) return heal(error, options);
+    throw new StateError(
+      `The state file ${store.path} is damaged: ${error.message}. No quorum of other members can readmit this node. ` +
+        `Recover the cluster from another member's state or from a backup: paxos recover ${owner.name} --from FILE.`,
+    );
+  }
+}
+
+function wasRemoved({ wasMember, snapshot: { members } }: NodeState, { name }: Owner): boolean {
+  return wasMember && members.members.every((member) => member.name !== name);
+}
+
+/** A file without its whole directory was moved, and is not damaged. Its operator is told to bring the rest. */
+function lacksDirectory(checkpoint: NodeState | null, { path, machine }: StateStore): boolean {
+  const directory = checkpoint?.log?.directory;
+  return typeof directory === "string" && !exists(machine, logDirectory(path, directory));
+}
+
+/**
+ * Damage may hide a vote, so the node starts under a new storage ID, and is readmitted as after a lost disk (S6). Its
+ * new file says so, or nodes that are all damaged could create an empty cluster.
+ */
+function heal(damage: StateDamage, { node, saver: { store, owner }, log }: LoadOptions): NodeState {
+  const kept = copyAside(store, "damaged");
+  const empty = node.save();
+  const state = { ...empty, snapshot: node.state.save(), bootstrap: { ...empty.bootstrap!, replacesDamage: true } };
+  store.saveState(state, owner);
+  const text = `the state file ${store.path} is damaged: ${damage.message}. Node ${owner.name} has kept it as ` +
+    `${kept}, and gets the data from the other members, which readmit it. Check its disk`;
+  log.event({ kind: "trouble", text });
+  return state;
+}
