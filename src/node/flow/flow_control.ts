@@ -49,7 +49,7 @@ export class FlowControl implements Links {
   readonly #reassembly = new Reassembly();
   readonly #ahead: SentAhead;
   /** The latest message that refers to an update which has not arrived. */
-  #held: Readonly<{ from: string; text: string }> | null = null;
+  #held: Readonly<{ from: string; kind: StreamKind; text: string; missing: Set<string> }> | null = null;
   /** For each kind of stream that is arriving, when its last chunk came. */
   readonly #arriving = new Map<StreamKind, number>();
   /** When the last chunk was sent to any peer. */
@@ -215,21 +215,24 @@ export class FlowControl implements Links {
     const { upTo, text } = this.#ahead.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, nowMs);
     this.host.send(from, this.#stamp({ type: "ack", id, offset, upTo, sentAtMs, tcp }));
     if (upTo < length && chunk.text !== "") this.#arriving.set(kind, nowMs);
+    if (this.#held?.kind === "slice" && this.#held.missing.has(id)) this.#arriving.set("slice", nowMs);
     if (text === undefined) return null;
     this.#arriving.delete(kind);
-    if (kind !== "update") return this.#decode(from, text);
+    if (kind !== "update") return this.#decode(from, kind, text);
     const update = tryParse(text);
     if (validUpdate(update) !== null) return this.#drop();
     this.#ahead.add(update as Update, id, text).holders.add(from);
     const held = this.#held;
     this.#held = null;
-    return held && this.#decode(held.from, held.text);
+    return held && this.#decode(held.from, held.kind, held.text);
   }
 
-  #decode(from: string, compressed: string): Input | null {
+  #decode(from: string, kind: StreamKind, compressed: string): Input | null {
     const text = this.#ahead.expand(compressed);
     if (typeof text !== "string") {
-      this.#held = { from, text: compressed };
+      this.#held = { from, kind, text: compressed, missing: text };
+      // A slice counts as arriving until its updates have arrived, or it would be fetched again.
+      if (kind === "slice") this.#arriving.set(kind, this.node.env.now());
       if (!this.#arriving.has("update")) text.forEach((id) => this.host.send(from, this.#stamp({ type: "wants", id })));
       return null;
     }

@@ -15,7 +15,7 @@ const MARK = "\v";
 /** A value of this length is also replaced by itself, as in the slice for a peer that has missed the accept. */
 const MIN_VALUE_UNITS = 20_000;
 /** The limits on what is kept: the time since the last use, the number of updates, and their total length. */
-const KEPT = { ms: 30_000, count: 32, units: 16_000_000 };
+export const KEPT = { ms: 30_000, count: 32, units: 16_000_000 };
 
 export interface LargeUpdate {
   readonly id: string;

@@ -1,4 +1,5 @@
 // Drills of slow and stalled links. The uplinks have 5 Mbit/s among three nodes, and as much per peer among more.
+import { KEPT } from "../../node/flow/sent_ahead.ts";
 import { STALL_MS } from "../../node/status/progress.ts";
 import { isStall } from "../../protocol/diagnostic.ts";
 import type { ClientResponse } from "../../protocol/requests.ts";
@@ -58,6 +59,8 @@ export function useSlowLinks(drill: Drill): void {
   const late = names.findLast((name) => name !== writerOf(drill))!;
   drill.step({ kind: "crash", node: late });
   writeLarge(drill, "b".repeat(VALUE_BYTES), Infinity);
+  // The donor will send this value in a slice, and only refer to the next one.
+  drill.wait(KEPT.ms + 2 * settings.syncIntervalMs);
   links.blocksTcp = true;
   writeLarge(drill, "c".repeat(BLOCKED_BYTES), Infinity);
   links.blocksTcp = false;

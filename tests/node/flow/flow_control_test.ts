@@ -48,9 +48,14 @@ longTest("a large write and a state transfer run near link speed, while small wr
         assertFlows(cluster, () => isChosen(answers), WIRE_MS * (names.length - 1), MB);
       }
       const wiped = cluster.at("A") === "C" ? "B" : "C";
-      cluster.wipe(wiped);
-      cluster.start(wiped);
-      assertFlows(cluster, () => cluster.node(wiped).instanceNumber > 1, 2 * WIRE_MS, 2 * MB);
+      // The donor refers to the updates that it has sent ahead, until it has forgotten them.
+      for (const idleMs of [0, 35_000]) {
+        cluster.run(idleMs);
+        cluster.links.sent.clear();
+        cluster.wipe(wiped);
+        cluster.start(wiped);
+        assertFlows(cluster, () => cluster.node(wiped).instanceNumber > 1, 2 * WIRE_MS, 2 * MB);
+      }
     }
   }
 });
