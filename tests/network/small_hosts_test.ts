@@ -4,6 +4,7 @@ import { until } from "../server/consul/programs.ts";
 import { longTest, succeeds } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
+import { statfsSync } from "node:fs";
 
 const MOUNTS = succeeds("root on Linux", "unshare", "-m", "true");
 
@@ -68,7 +69,12 @@ for (const [mode, serveArgs] of [["default", []], ["master", ["--master"]]] as c
       }
       await cluster.start();
       await until("growth is refused", async () => await write(cluster, crypto.randomUUID(), "") === "no_room");
-      for (let at = 0; at < 8; at++) assertEquals(await write(cluster, keys[0]!, "y".repeat(1_000_000)), "no_room");
+      for (let at = 0; at < 8; at++) {
+        const outcome = await write(cluster, keys[0]!, "y".repeat(1_000_000));
+        // A node may have freed space since, by replacing its journal with a checkpoint.
+        const withSpace = disks.map((disk) => statfsSync(disk)).filter(({ bavail, bsize }) => bavail * bsize > 1e6);
+        assert(outcome === "no_room" || (outcome === "chosen" && withSpace.length >= 2), outcome);
+      }
       for (const key of keys) assertEquals(await write(cluster, key, null), "chosen");
       for (const disk of disks) Deno.removeSync(`${disk}/other`);
       await empty(cluster, []);

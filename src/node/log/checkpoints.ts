@@ -10,7 +10,7 @@ import type { SegmentWriter } from "./segment_writer.ts";
  * A journal may grow to this share of the store's weight. A smaller share would shorten restarts, which replay the
  * journal, but each write would cause more writes of checkpoints.
  */
-const JOURNAL_SHARE = 1 / 2;
+const JOURNAL_SHARE = 1 / 4;
 /** However small the disk is, a journal may grow to this share of `sizes.journal`. */
 const LEAST_JOURNAL_SHARE = 1 / 8;
 /**

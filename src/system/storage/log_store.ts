@@ -182,7 +182,6 @@ export class LogStore extends LogDirectories implements LogFiles {
       await writeInBackground(this.machine, path, encode);
     } catch (error) {
       if (!isDiskFull(error) && !isOutOfDescriptors((error as Error).cause)) throw error;
-      removeIfExists(this.machine, temporaryPath(path));
       this.#createNow(path, encode());
     }
   }
@@ -190,6 +189,8 @@ export class LogStore extends LogDirectories implements LogFiles {
   #createNow(path: string, bytes: Uint8Array, chunkBytes?: number): void {
     this.#withReserves(() => {
       this.#makeDirectory(dirname(path));
+      // A failed attempt may have left it.
+      removeIfExists(this.machine, temporaryPath(path));
       writeAtomically(this.machine, path, bytes, chunkBytes);
     });
   }

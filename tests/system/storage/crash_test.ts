@@ -35,6 +35,7 @@ const growth: Scenario = async (host) => {
 
 /** Catches up by a few changes, by so many that they need segments, and by a new store. */
 const transfers: Scenario = async (host) => {
+  await host.commit();
   for (let key = 0; key < 12; key++) {
     host.apply(entryOf({ key: `old${key}`, value: "x".repeat(100), session: [0, "s", host.instanceNumber] }));
   }

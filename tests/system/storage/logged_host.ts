@@ -80,15 +80,15 @@ export class LoggedHost {
   async commit(): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     const { text } = this;
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.allowed = [...this.allowed, text];
-    this.saver.failed = (error) => reject(this.#failure = error);
-    this.saver.save(this.save(), (error) => {
-      if (error !== null) return reject(error);
-      this.allowed = [text];
-      resolve();
+    await new Promise<void>((resolve, reject) => {
+      this.saver.failed = (error) => reject(this.#failure = error);
+      this.saver.save(this.save(), (error) => {
+        if (error !== null) return reject(error);
+        this.allowed = [text];
+        resolve();
+      });
     });
-    await promise;
     await this.disk.pause(25);
   }
 
