@@ -34,6 +34,12 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
    * @internal
    */
   batch = 0;
+  /**
+   * Set by a server while the effects of the last batch wait for their save.
+   *
+   * @internal
+   */
+  awaitsSave = false;
   /** @internal */
   readonly votes: SentVotes = new SentVotes();
   #last: { readonly message: PeerMessage; readonly stamped: PeerMessage } | null = null;

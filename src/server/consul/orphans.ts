@@ -1,6 +1,6 @@
 // Consul ends a session when its node leaves the cluster. Nothing else would end one that has no TTL.
 import type { KeyLease, PaxosClient } from "../../client/client.ts";
-import { hasCopy, type NodeView } from "../http/node_view.ts";
+import { hasCopy, isFinal, type NodeView } from "../http/node_view.ts";
 import { parseSessionNote } from "../../system/security/lease_owner.ts";
 import type { MemberList } from "../../store/members.ts";
 import { revisionAt } from "../../store/steps.ts";
@@ -21,7 +21,7 @@ export function orphanReaper(node: NodeView, client: PaxosClient, log: (text: st
     ttlMs === undefined && createRevision < (removedAt.get(parseSessionNote(note)?.node) ?? 0);
   return async () => {
     const list = node.state.members.save();
-    if (list === searched || !hasCopy(node) || !node.execution.health.isInTouch) return;
+    if (list === searched || !hasCopy(node) || !isFinal(node) || !node.execution.health.isInTouch) return;
     searched = list;
     for (const { name, since } of list.removed) removedAt.set(name, revisionAt(since + 1));
     const orphans = removedAt.size === 0 ? [] : [...node.state.store.leases.withPrefix("")].filter(isOrphan);

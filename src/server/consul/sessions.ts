@@ -2,8 +2,9 @@
 import type { KeyLease } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseDuration, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "../http/responses.ts";
-import { hasCopy } from "../http/node_view.ts";
-import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
+import { hasCopy, isFinal } from "../http/node_view.ts";
+import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
+import { CUT_OFF, readOptions, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
 import { MAX_LIST_BYTES, take } from "../../store/rows/listing.ts";
 import { listOf, oneOf, record, text as textShape, type Validator, whole } from "../../protocol/wire/shapes.ts";
@@ -92,7 +93,8 @@ async function renew(access: Access, lease: string): Promise<HttpResponse> {
   const missing = () => text(404, `Session id '${lease}' not found`);
   if (renewed.outcome !== "chosen") return missing();
   // A node that has applied the renewal is recent enough, which saves a round trip to its peers.
-  const isCurrent = hasCopy(options.node) && options.node.instanceNumber > renewed.instanceNumber;
+  const { node } = options;
+  const isCurrent = hasCopy(node) && isFinal(node) && node.instanceNumber > renewed.instanceNumber;
   const { body } = (await (isCurrent ? readLocalSessions : readSessions)(options, filter)())!;
   if (body === "[]") return missing();
   return text(200, body, { "content-type": "application/json" });
@@ -177,19 +179,26 @@ function readSessions(
 
 /** Reads the leases directly from this node's store, because the client protocol has no local read of leases. */
 function readLocalSessions(
-  { node: { state } }: StoreOptions,
+  options: StoreOptions,
   { node, lease, viewer }: Filter,
 ): ReturnType<typeof readSessions> {
-  return () => {
-    const { leases, leasesRevision } = state.store;
+  return async () => {
+    while (!isFinal(options.node)) {
+      // The node answers once it has saved.
+      const found = await options.client.kv.get("", {
+        ...EVEN_IF_CLOSED,
+        keysOnly: true,
+        ...readOptions(options, true),
+      });
+      if (found.outcome !== "value") throw failureOf(found);
+    }
+    const { leases, leasesRevision } = options.node.state.store;
     const all = Iterator.from(lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat());
     // Only the leases that the caller may see count towards the size limit.
     const shown = all.flatMap((one) => one.delayedKeys ? [] : viewer.shown([one]));
     const { items, next } = take(shown, Infinity, MAX_LIST_BYTES);
     const live = items.sort((a, b) => a.createRevision - b.createRevision);
-    return Promise.resolve(
-      next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision },
-    );
+    return next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision };
   };
 }
 

@@ -6,7 +6,7 @@ import { RESTORES_KEY } from "../../store/limits.ts";
 import { isWithin } from "../../store/rows/listing.ts";
 import { withValue } from "../../store/rows/row.ts";
 import { revisionAt, type Row } from "../../store/steps.ts";
-import { hasCopy } from "../http/node_view.ts";
+import { hasCopy, isFinal } from "../http/node_view.ts";
 import { entriesWithBytes, withBytes, WITHOUT_BYTES } from "../http/slices.ts";
 import { readOptions, type StoreOptions } from "../http/store.ts";
 import type { Items } from "./streams.ts";
@@ -27,7 +27,7 @@ export async function readSnapshot(
   const first = await client.kv.list(key, { ...request, atomic: true, keysOnly: true, limit: 1 });
   if (first.outcome !== "value") return first;
   const { store } = node.state;
-  const isCurrent = hasCopy(node) && node.instanceNumber >= first.nodeInstanceNumber;
+  const isCurrent = hasCopy(node) && isFinal(node) && node.instanceNumber >= first.nodeInstanceNumber;
   if (isCurrent && refusalOfRead(store, { key, prefix: true, ...selection }) === null) {
     const rows = store.rows.copyWithPrefix(key);
     const isSelected = ([name]: Row): boolean => name !== RESTORES_KEY && isWithin(name, within);

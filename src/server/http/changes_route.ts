@@ -3,7 +3,7 @@ import { gapText, NO_HISTORY, notReached, oldestRevision, updatesOf } from "../.
 import { type ChangesResult, EVEN_IF_CLOSED } from "../../protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import { revisionAt } from "../../store/steps.ts";
-import { hasHistoryOf } from "./node_view.ts";
+import { hasHistoryOf, isFinal } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
@@ -37,20 +37,15 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
 
   const readId = JSON.stringify(["changes", key, prefix, after]);
   let wokenBy: ChangesResult | null = null;
-  const subscribe = (wake: () => void) => {
-    let isParked = false;
-    const cancel = node.execution.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
-      // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
-      // that save. Only within the node's step does `hasVoted` tell. During a restore, the node may refuse the request.
-      const isFinal = isParked && !node.out.hasVoted && node.state.store.contents.closedRanges.length === 0;
+  const subscribe = (wake: () => void) =>
+    node.execution.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
+      // During a restore, the node may refuse the client's request.
+      const mayShow = isFinal(node) && node.state.store.contents.closedRanges.length === 0;
       // Use the result only if it has changes. Otherwise ask through the client: another node may have a longer
       // history, or more capacity.
-      if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;
+      if (mayShow && result.result === "changes" && result.changes.length > 0) wokenBy = result;
       wake();
     });
-    isParked = true;
-    return cancel;
-  };
   const read = async () => {
     const found = wokenBy !== null && hasHistoryOf(node, client.clusterId)
       ? { ...wokenBy, outcome: "value" as const }

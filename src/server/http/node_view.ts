@@ -31,7 +31,7 @@ export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers"
     readonly watchers: View<Node["execution"]["watchers"], "subscribe" | "subscribeToChanges">;
     readonly health: View<Node["execution"]["health"], "isInTouch" | "status">;
   };
-  readonly out: View<Node["out"], "hasVoted">;
+  readonly out: View<Node["out"], "hasVoted" | "awaitsSave">;
   readonly settings: View<Node["settings"], "syncIntervalMs">;
 }
 
@@ -73,6 +73,15 @@ export function isIntact(state: NodeView["state"]): boolean {
 }
 
 /**
+ * Returns whether no crash can undo the decisions that the node has applied. One that counts its unsaved vote can be
+ * undone (S1), and a save may last many turns. Requests wait for it, so only code that shows the node's state without a
+ * request must ask, with no `await` in between.
+ */
+export function isFinal({ out }: NodeView): boolean {
+  return !out.hasVoted && !out.awaitsSave;
+}
+
+/**
  * Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong
  * values.
  */
@@ -92,7 +101,7 @@ export function hasHistoryOf(
 
 /** The value that `/status` shows. */
 export function defaultValueOf({ node }: ServerView): Pick<ValueResult, "value" | "instanceNumber"> | null {
-  return isIntact(node.state) ? defaultKeyValue(node) : null;
+  return isIntact(node.state) && isFinal(node) ? defaultKeyValue(node) : null;
 }
 
 /** The state with which `/events` begins. */

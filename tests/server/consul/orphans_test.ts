@@ -17,6 +17,7 @@ Deno.test("sessions from before a removal end despite failures and a rejoin, and
   const store = { leases: { withPrefix: () => leases.values() }, lease: (id: string) => leases.get(id) };
   const node = {
     state: { members, store, clusterId: "first" },
+    out: { awaitsSave: true },
     replication: { stateChecksums: {} },
     execution: { health: { isInTouch: true } },
   };
@@ -24,6 +25,9 @@ Deno.test("sessions from before a removal end despite failures and a rejoin, and
   const revoke = (id: string) =>
     Promise.resolve({ outcome: failures-- <= 0 && leases.delete(id) ? "chosen" : "unknown" });
   const reap = orphanReaper(node as never, { kv: { revoke } } as never, () => {});
+  await reap();
+  assertEquals(leases.size, 250, "a crash could still undo the removal");
+  node.out.awaitsSave = false;
   await reap();
   members.apply({ kind: "admit", name: "C", address: "c", memory: "2", instead: members.seatOf("C") }, 600);
   await reap();

@@ -66,5 +66,6 @@ Deno.test("/changes rereads through the client if the decision counts an unsaved
 Deno.test("/changes rereads through the client for an earlier change that may not be saved yet (S1)", async () => {
   using a = setUp();
   a.write("new");
+  a.node.out.awaitsSave = true;
   assertEquals(await a.poll(() => {}), ASKED_AGAIN);
 });
