@@ -18,7 +18,7 @@ export interface Hello {
   readonly machine?: string;
   /**
    * Set if it has a machine. `id`, `outline` and `isDeclared` identify its build, which `hasMistake` while it is not
-   * known to fit the data. `indexState` is `ready`, `building` or `failed`.
+   * known to fit the data, and `isOnTrial` if it is still finding out. `indexState` is `ready`, `building` or `failed`.
    */
   readonly build?: Readonly<
     {
@@ -27,6 +27,7 @@ export interface Hello {
       outline: number;
       isDeclared: boolean;
       hasMistake?: boolean;
+      isOnTrial?: boolean;
       wantsLease?: boolean;
       indexState?: string;
     }

@@ -27,7 +27,7 @@ const ON_TRIAL: Blocker = {
 };
 
 /** The part of a heartbeat's `build` that changes while the node runs. Peers route calls and the lease by it. */
-type BuildStatus = Readonly<{ hasMistake: boolean; wantsLease: boolean; indexState: IndexState }>;
+type BuildStatus = Readonly<{ hasMistake: boolean; isOnTrial?: true; wantsLease: boolean; indexState: IndexState }>;
 
 /**
  * Decides when this node's build takes over and runs its pages, and which calls this node can run.
@@ -96,7 +96,12 @@ export class Rollout {
   get #status(): BuildStatus {
     const { blocker, indexes: { indexState } } = this;
     const wantsLease = this.work === "switch" && this.node.env.now() >= (this.failures.current?.leaseAtMs ?? -Infinity);
-    return { hasMistake: blocker?.kind === "mistake", indexState, wantsLease };
+    return {
+      hasMistake: blocker?.kind === "mistake",
+      ...(blocker === ON_TRIAL && { isOnTrial: true }),
+      indexState,
+      wantsLease,
+    };
   }
 
   /** Call this after each heartbeat. Returns whether it may be the last one that a step of a deploy was waiting for. */
@@ -113,8 +118,9 @@ export class Rollout {
     const serves = hasVote && data.blocker === null && this.indexes.indexState === "ready";
     this.#settledData = serves && !data.isRestoring && dueWork(data) === null ? data : null;
     const known = this.#announced;
-    const { hasMistake, wantsLease, indexState } = this.#announced = this.#status;
-    const isNews = hasMistake !== known.hasMistake || wantsLease !== known.wantsLease ||
+    const { hasMistake, isOnTrial, wantsLease, indexState } = this.#announced = this.#status;
+    const isNews = hasMistake !== known.hasMistake || isOnTrial !== known.isOnTrial ||
+      wantsLease !== known.wantsLease ||
       indexState !== known.indexState;
     if (isNews) this.node.membership.heartbeats.renew();
     const blockedBy = this.#reviewedBlocker;
@@ -153,6 +159,16 @@ export class Rollout {
     // old build, waiting for that index would make all calls unavailable.
     return indexRank(theirs) === 0 || !this.builds.hasServingPeer;
   };
+
+  /**
+   * Whether no peer runs calls, and this node's build takes over if the peers pass their trials, as after a restore.
+   * They may have passed already: their heartbeats can be outdated.
+   */
+  get awaitsTrials(): boolean {
+    const { heartbeats } = this.node.membership;
+    const mayBeReady = (name: string): boolean => this.#isReady(name) || heartbeats.of(name)?.build?.isOnTrial === true;
+    return !this.builds.hasServingPeer && this.builds.successors(mayBeReady) !== null;
+  }
 
   protected get successors(): readonly number[] | null {
     return this.builds.successors(this.#isReady);

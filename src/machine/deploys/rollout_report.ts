@@ -71,7 +71,7 @@ function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationRe
 function mayHaveMajority(node: MachineNode, rollout: Rollout, awaited: readonly string[]): boolean {
   const { unreadyPeers } = rollout;
   const isReady = (name: string): boolean => !unreadyPeers.includes(name) || awaited.includes(name);
-  return rollout.work === "switch" || node.state.members.hasQuorum(isReady);
+  return rollout.work === "switch" || rollout.awaitsTrials || node.state.members.hasQuorum(isReady);
 }
 
 /**

@@ -92,6 +92,7 @@ const hello = openRecord<Hello>({ memory: name, asks: flag }, {
   idempotencyTtlMs: whole(),
   build: openRecord({ version: whole(1), id: whole(), outline: whole(), isDeclared: flag }, {
     hasMistake: flag,
+    isOnTrial: flag,
     wantsLease: flag,
     indexState: text(16),
   }),
