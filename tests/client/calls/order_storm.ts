@@ -123,7 +123,9 @@ function echoDatagrams({ random, scheduler }: Site): () => void {
     const socket = listen(address);
     const send = socket.send.bind(socket);
     socket.send = (bytes, to) => {
-      if (random.chance(0.1)) scheduler.schedule(random.between(0, 3000), () => void send(bytes, to));
+      // The client hears of a failure, such as an oversized datagram, from its own attempt.
+      const echo = () => void send(bytes, to).catch(() => {});
+      if (random.chance(0.1)) scheduler.schedule(random.between(0, 3000), echo);
       return send(bytes, to);
     };
     return socket;

@@ -16,7 +16,8 @@ import { Journal, runOrderStorm } from "./order_storm.ts";
 import { until } from "../../support/until.ts";
 
 const range = (length: number) => Array.from({ length }, (_, at) => at);
-const SEEDS = range(6);
+/** Seed 46 echoes a datagram that is too large to send. */
+const SEEDS = [...range(6), 46];
 
 systemTest("calls take effect in order despite lost datagrams, crashes and timeouts (C22)", async () => {
   const totals = { chosen: 0, not_chosen: 0, unknown: 0 };
