@@ -1,7 +1,7 @@
 import type { NodeState } from "../../node/node_state.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Announcement, Input, Outside } from "../../node/ports.ts";
-import type { ClientRequest } from "../../protocol/requests.ts";
+import { type ClientRequest, IN_PROCESS } from "../../protocol/requests.ts";
 import type { History } from "../checkers/history.ts";
 import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";
@@ -243,7 +243,11 @@ export class World {
     const decoded = datagram.read();
     if (decoded.kind === "peer") this.#push(from, to, [{ kind: "message", from, message: decoded.message }]);
     else if (decoded.kind === "requests") {
-      this.#push(from, to, decoded.requests.map((request): Input => ({ kind: "request", from, request })));
+      this.#push(
+        from,
+        to,
+        decoded.requests.map((request): Input => ({ kind: "request", from, request: asReceived(request) })),
+      );
     } else if (decoded.kind === "responses") {
       const client = this.clients.find(({ address }) => address === to);
       for (const response of decoded.responses) {
@@ -342,4 +346,13 @@ export class World {
       stopped: (error) => this.blame({ kind: "error", message: `node ${node} has stopped: ${error.message}` }),
     };
   }
+}
+
+/**
+ * Lets the batches of queries with an even ID arrive as if from a client in the node's process, which gets copied
+ * answers. No datagram can carry that mark.
+ */
+function asReceived(request: ClientRequest): ClientRequest {
+  const isInProcess = request.operation === "get" && request.batch !== undefined && /[02468]$/.test(request.requestId);
+  return isInProcess ? Object.assign({ [IN_PROCESS]: true }, request) : request;
 }
