@@ -3,7 +3,7 @@ import { tryParse } from "../common/json.ts";
 import { isBefore } from "../common/key_order.ts";
 import { blockerOf, formatLayout, NO_LAYOUT, parseClosedHeader, parseLayout } from "../machine/deploys/layout.ts";
 import { type BuildRecord, headerOf } from "../machine/program.ts";
-import { IDEMPOTENCY_PREFIX } from "../machine/run/commands/answer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../store/limits.ts";
 import { isRecurrenceKey } from "../machine/timers/recurrences.ts";
 import { QUEUE_PREFIX } from "../machine/actions/rows.ts";
 import { SHARED_PREFIX } from "../machine/actions/shared_claims.ts";

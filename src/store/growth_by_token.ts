@@ -1,7 +1,7 @@
 // Estimates how much of the reserved keys the commits of each HTTP token have added. Rows do not record who wrote them,
 // so the bytes are counted per collection and token, as a `Share`. The result is replicated, and thus survives restarts
 // and transfers.
-import { RESERVED_PREFIX } from "./limits.ts";
+import { IDEMPOTENCY_PREFIX, RESERVED_PREFIX } from "./limits.ts";
 import type { Operation } from "./operations.ts";
 import { rowBytes } from "./rows/row.ts";
 import type { Share, Store } from "./store.ts";
@@ -9,12 +9,15 @@ import type { Share, Store } from "./store.ts";
 /** Every snapshot contains all shares, so their number and the length of their collection names are limited. */
 const MAX_SHARES = 64;
 const MAX_NAME_UNITS = 64;
+/** Finds the token in the key of an answer. */
+const ANSWER_KEY = /^[^/]+\/[^/]+\/\d+\/([^/]*)\//;
 
 /** Charges an operation's provisional changes, which add `total` bytes. The count begins with the first named token. */
 export function chargeGrowth(store: Store, operation: Operation, total: number): void {
   const token = operation.kind === "commit" ? operation.token : undefined;
   const isCharged = operation.kind === "commit" || (operation.kind === "transaction" && operation.restores);
   if (!isCharged || (token ?? store.commandBytes) === undefined) return;
+  if (operation.kind === "commit" && operation.call.kind === "maintenance" && creditAnswers(store)) return;
   const growth = new Map<string, number>();
   // The first collection gets the rest of the total, so that its old values need not be measured again.
   let first: string | undefined;
@@ -32,6 +35,23 @@ export function chargeGrowth(store: Store, operation: Operation, total: number):
     if (collection !== "" && bytes !== 0) shares = charge(shares, collection, token ?? "", bytes);
   }
   store.commandBytes = shares;
+}
+
+/**
+ * Credits expired answers to the tokens that their keys name. Returns `false`, and does nothing, if there are other
+ * changes.
+ */
+function creditAnswers(store: Store): boolean {
+  const growth = new Map<string, number>();
+  for (const { key, old, bytes } of store.rows.replaced) {
+    const token = key.startsWith(IDEMPOTENCY_PREFIX) ? ANSWER_KEY.exec(key)?.[1] : undefined;
+    if (token === undefined) return false;
+    growth.set(token, (growth.get(token) ?? 0) + bytes - (old ? rowBytes(old) : 0));
+  }
+  for (const [token, bytes] of growth) {
+    store.commandBytes = charge(store.commandBytes ?? [], collectionOf(IDEMPOTENCY_PREFIX), token, bytes);
+  }
+  return true;
 }
 
 /** Returns the empty name for a key that is in no folder of the reserved prefix. */

@@ -201,6 +201,8 @@ export function idempotencyKeyError(key: unknown): string | null {
 
 /** On a cluster with a state machine, only commits and restores write the keys with this prefix. */
 export const RESERVED_PREFIX = "_machine/";
+/** The folder of the answers for idempotency keys. An answer is the row `TIME/TOKEN/KEY`. */
+export const IDEMPOTENCY_PREFIX = `${RESERVED_PREFIX}.idempotency/`;
 
 /** Starts the reserved lease IDs under which long results are kept. No client can name one. */
 export const RESULT_MARK = "=";

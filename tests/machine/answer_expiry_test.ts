@@ -1,9 +1,8 @@
-import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/answer_rows.ts";
 import { paddedTime } from "../../src/machine/timers/timer_rows.ts";
 import { batchCommand } from "../../src/machine/run/call.ts";
 import { TIMER_PREFIX } from "../../src/machine/machine_keys.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
-import { MAX_GROWN_ENTRY_BYTES } from "../../src/store/limits.ts";
+import { IDEMPOTENCY_PREFIX, MAX_GROWN_ENTRY_BYTES } from "../../src/store/limits.ts";
 import type { Step } from "../../src/store/steps.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest, repeatedTest } from "../permissions.ts";
@@ -81,6 +80,27 @@ for (const jumpMs of [30 * 86_400_000, 15_000, -30 * 86_400_000]) {
       assertEquals([cluster.write(tick("before")).text, cluster.write(tick("after")).text], [text, later.text]);
     }
     assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, ttlMs));
+  });
+}
+
+for (const layout of ["today", "0.9"]) {
+  Deno.test(`an answer in the layout of ${layout} outlasts a jump after a deploy of a shorter lifetime`, () => {
+    let wallMs = START_MS;
+    const cluster = new MachineCluster(till({ idempotencyTtlMs: 30_000 }), { wallMs: () => wallMs });
+    const untilMs = cluster.nowMs + 30_000;
+    const call = tick("k", "9007199254740992");
+    if (layout === "0.9") {
+      const answer = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
+      restore(cluster, [["a//k", answer], [`e/${paddedTime(START_MS + untilMs)}//k`, "256"]]);
+    }
+    const { text } = cluster.write(call);
+    cluster.Machine = till({ idempotencyTtlMs: 1000 });
+    cluster.restart(NAMES);
+    wallMs += 7_200_000;
+    cluster.write(tick("after"));
+    cluster.run(untilMs - 500 - cluster.nowMs);
+    assertEquals(cluster.write(call).text, text);
+    assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, 15_000));
   });
 }
 

@@ -1,10 +1,13 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { statusFindings } from "../../src/node/status/findings.ts";
 import { bytesByToken, chargeGrowth } from "../../src/store/growth_by_token.ts";
+import { IDEMPOTENCY_PREFIX } from "../../src/store/limits.ts";
 import type { Commit } from "../../src/store/operations.ts";
+import { rowBytes } from "../../src/store/rows/row.ts";
 import { Store } from "../../src/store/store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+import { till } from "./till.ts";
 
 const Machine = machine({
   name: "queue",
@@ -45,6 +48,36 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertStringIncludes(finding!.text, "the commands of token leak have added about 3");
   });
 }
+
+Deno.test("a token is charged for its answers of idempotency keys, until they expire", () => {
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 10_000 }));
+  const { state: { store } } = cluster.node("A");
+  let count = 0;
+  const call = (token?: string): void => {
+    const session = [cluster.node("A").instanceNumber, `t${++count}`, 1] as const;
+    const update = { value: '["tick"]', session, idempotencyKey: `k/${count}` };
+    cluster.request("A", {
+      operation: "propose",
+      requestId: `+${count}`,
+      update,
+      timeoutMs: 5000,
+      ...(token && { token }),
+    });
+    cluster.run(50);
+  };
+  const answers = () => [...store.rows.withPrefix(IDEMPOTENCY_PREFIX)];
+  const charged = (): object => Object.fromEntries(bytesByToken(store.commandBytes));
+  call("early");
+  cluster.run(5000);
+  call("late");
+  call();
+  const [early, late] = ["/early/", "/late/"].map((name) => rowBytes(answers().find(([key]) => key.includes(name))!));
+  assertEquals(charged(), { early, late });
+  assert(cluster.runUntil(() => answers().length === 2, 20_000));
+  assertEquals(charged(), { late });
+  assert(cluster.runUntil(() => answers().length === 0, 20_000));
+  assertEquals(store.commandBytes, []);
+});
 
 Deno.test("a token that leaks into two collections is identified even if the usage table is full", () => {
   const store = new Store();

@@ -1,6 +1,6 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import type { ProposedResult } from "../../src/protocol/requests.ts";
-import { IDEMPOTENCY_PREFIX } from "../../src/machine/run/commands/answer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../../src/store/limits.ts";
 import { KeptAnswers } from "../../src/machine/run/commands/kept_answers.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";

@@ -1,5 +1,5 @@
 import type { CommitResult, MaintenanceCall } from "../../../store/operations.ts";
-import { hasExpiredAnswers } from "./answer_rows.ts";
+import { hasExpiredAnswers, lastExpiry } from "./answer_rows.ts";
 import { maintenanceCall } from "../maintenance_updates.ts";
 import type { MachineNode } from "../runtime_node.ts";
 
@@ -26,8 +26,11 @@ export class AnswerExpiry {
   #hasProposedLast = false;
   /** How many keys commands have written since the last page or check. Each may be an answer. */
   #writes = 0;
-  /** The recent offsets of the cluster time from the monotonic clock, in ascending order, with when they last held. */
-  readonly #offsets: { readonly offsetMs: number; seenAtMs: number }[] = [];
+  /**
+   * The recent offsets of the cluster time from the monotonic clock, in ascending order. Each has when it last held,
+   * and the longest time that an answer had left then.
+   */
+  readonly #offsets: { readonly offsetMs: number; readonly leftMs: number; seenAtMs: number }[] = [];
 
   constructor(private readonly node: MachineNode) {}
 
@@ -55,8 +58,8 @@ export class AnswerExpiry {
   }
 
   /**
-   * Returns the cluster time without its forward jumps of the last `ttlMs`, which would end answers early. An older
-   * jump can count, because the answers from before it have had their time.
+   * Returns the cluster time without its forward jumps, which would end answers early. A jump counts once the
+   * answers from before it have had their time. One before this node's start counts at once, like downtime.
    */
   #withoutJumps(now: number): number {
     const nowMs = this.node.env.now();
@@ -65,8 +68,10 @@ export class AnswerExpiry {
     // The previous offset may have held until just now.
     if (offsets.length > 0) offsets.at(-1)!.seenAtMs = nowMs;
     while (offsets.length > 0 && offsets.at(-1)!.offsetMs >= offsetMs) offsets.pop();
-    offsets.push({ offsetMs, seenAtMs: nowMs });
-    while (offsets.length > 1 && offsets[0]!.seenAtMs + this.ttlMs < nowMs) offsets.shift();
+    // An earlier build may have stored answers for longer than this one does.
+    const leftMs = Math.max(this.ttlMs, lastExpiry(this.node.state.store.rows) - now);
+    offsets.push({ offsetMs, leftMs, seenAtMs: nowMs });
+    while (offsets.length > 1 && offsets[0]!.seenAtMs + offsets[0]!.leftMs < nowMs) offsets.shift();
     return Math.floor(nowMs + offsets[0]!.offsetMs);
   }
 

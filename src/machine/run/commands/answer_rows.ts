@@ -1,13 +1,11 @@
 // The rows that hold the answers for idempotency keys. An answer is the row `TIME/TOKEN/KEY`, where `TIME` is its
 // expiry. Answers expire in a few groups, so a key has few places to be looked up in, and expiry needs no index.
 import { endOfPrefix } from "../../../common/key_order.ts";
-import { FULL_INSTANCE_WEIGHT } from "../../../store/limits.ts";
+import { FULL_INSTANCE_WEIGHT, IDEMPOTENCY_PREFIX } from "../../../store/limits.ts";
+import type { Row } from "../../../store/steps.ts";
 import type { Table } from "../../../store/rows/table.ts";
-import { MACHINE_PREFIX } from "../../machine_keys.ts";
-import { endOfDue, paddedTime, TIME_DIGITS } from "../../timers/timer_rows.ts";
+import { endOfDue, paddedTime, TIME_DIGITS, timeOf } from "../../timers/timer_rows.ts";
 import type { Rows, Workspace } from "../workspace.ts";
-
-export const IDEMPOTENCY_PREFIX = `${MACHINE_PREFIX}.idempotency/`;
 
 /**
  * The layout up to 0.9, which states, backups and archives may still have: the answer `a/TOKEN/KEY`, its expiry
@@ -58,6 +56,15 @@ function expiredRanges(time: number): (readonly [start: string, end: string])[] 
 
 export function hasExpiredAnswers(rows: Rows, time: number): boolean {
   return expiredRanges(time).some(([start, end]) => firstKey(rows, start, end) !== null);
+}
+
+/** Returns the cluster time at which the last stored answer expires; 0 if there is none. */
+export function lastExpiry(rows: Pick<Table<Row>, "before">): number {
+  return Math.max(...[IDEMPOTENCY_PREFIX, OLD.expiries].map((start) => {
+    // ":" is the character after the digits.
+    const [row] = rows.before(`${start}:`);
+    return row?.[0].startsWith(start) ? timeOf(row[0].slice(start.length)) : 0;
+  }));
 }
 
 /** The argument of `expireAnswers`. */

@@ -2,7 +2,7 @@
 // replicas need to know nothing of them.
 import { causeOfCode, type Refusal, REFUSALS } from "../../../store/refusals.ts";
 import type { Draft } from "../../../common/draft.ts";
-import { COMMAND_RESERVE_BYTES, MAX_CHANGE_BYTES, MAX_KEYS } from "../../../store/limits.ts";
+import { COMMAND_RESERVE_BYTES, IDEMPOTENCY_PREFIX, MAX_CHANGE_BYTES, MAX_KEYS } from "../../../store/limits.ts";
 import { growthOfResult } from "../../../store/long_results.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../machine_keys.ts";
 import {
@@ -23,7 +23,6 @@ import { callOf } from "../call.ts";
 import type { MachineData } from "../machine_data.ts";
 import { isMigration } from "../maintenance_updates.ts";
 import type { Rows } from "../workspace.ts";
-import { IDEMPOTENCY_PREFIX } from "./answer_rows.ts";
 import { failed, writesToEnd } from "./outputs.ts";
 import { Overlay } from "./overlay.ts";
 
