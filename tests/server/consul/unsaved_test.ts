@@ -36,6 +36,7 @@ async function setUp() {
   const { client } = stack.use(await runNode({ stateDir, machine: Counter }));
   await client.kv.put("k", "old");
   const writes: Promise<unknown>[] = [];
+  const applied = Promise.withResolvers<void>();
 
   /** Returns once the node has applied the write, whose save then stays pending. */
   async function applyUnsaved(write: () => Promise<unknown>): Promise<void> {
@@ -43,6 +44,7 @@ async function setUp() {
     held = [];
     writes.push(write());
     await until("the write is applied", () => node.instanceNumber > instanceNumber);
+    applied.resolve();
   }
 
   /** Makes the next call of a method end with `applyUnsaved`. */
@@ -62,7 +64,7 @@ async function setUp() {
   async function assertWaits<T>(read: T | Promise<T>): Promise<T> {
     let isAnswered = false;
     const answer = Promise.resolve(read).finally(() => isAnswered = true);
-    await until("a save is pending", () => Boolean(held?.length));
+    await applied.promise;
     for (let turn = 0; turn < 20; turn++) await new Promise<void>((resolve) => nextTurn(resolve));
     const wasEarly = isAnswered;
     const saves = held!;
