@@ -24,7 +24,7 @@
 //
 // Source: RFC 9002, section 6.
 import type { Ack, Chunk, StreamKind } from "../../protocol/chunks.ts";
-import { MAX_DATAGRAM_BYTES, MAX_GROWN_ENTRY_BYTES } from "../../store/limits.ts";
+import { MAX_DATAGRAM_BYTES } from "../../store/limits.ts";
 import { SLOWEST_BYTES_PER_MS } from "../replication/whole_updates.ts";
 import { Window } from "./window.ts";
 
@@ -162,7 +162,7 @@ export class Link {
    * slows down or a new firewall, so a second limit keeps the pause short then.
    */
   carries(bytes: number): boolean {
-    return bytes <= Math.min(this.windowUnits, MAX_GROWN_ENTRY_BYTES) || this.isSilent;
+    return bytes <= Math.min(this.windowUnits, MAX_DATAGRAM_BYTES) || this.isSilent;
   }
 
   /** Returns whether a message needs no stream. A repetition does, because the first copy may have met a firewall. */

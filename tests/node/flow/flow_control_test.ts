@@ -329,11 +329,11 @@ Deno.test("small writes pause only briefly if a busy link suddenly slows down an
     cluster.links.bytesPerMs = 1250;
     const second = write(cluster, "A", "y".repeat(bytes));
     const { slowestMs } = cluster.writeUntil(() => isChosen(second));
-    assert(slowestMs < 2000, `${slowestMs} ms behind ${bytes} bytes`);
+    assert(slowestMs < 1000, `${slowestMs} ms behind ${bytes} bytes`);
   }
 });
 
-Deno.test("on a fast link, a large value travels whole in its accept, and once although saves are slow", () => {
+Deno.test("on a fast link, a value of 59 kB travels whole in its accept, and once although saves are slow", () => {
   const cluster = new SlowCluster();
   cluster.links.bytesPerMs = 1e6;
   const first = write(cluster, "A", "a".repeat(MB));
@@ -345,7 +345,7 @@ Deno.test("on a fast link, a large value travels whole in its accept, and once a
     return false;
   });
   cluster.saveMs = 200;
-  const second = write(cluster, "A", "b".repeat(MB / 4));
+  const second = write(cluster, "A", "b".repeat(59_000));
   assert(cluster.runUntil(() => isChosen(second), 2000));
-  assertEquals(chunks, ["proposal to B", "proposal to C"]);
+  assertEquals(chunks, []);
 });
