@@ -24,8 +24,8 @@ export interface Sizes {
   readonly pageWrites?: number;
   /** Lowers the number of quick calls after which a command counts as quick. */
   readonly quickCalls?: number;
-  /** The free space of the disk and the size of the node's files, if the host measures them. */
-  readonly disk?: { readonly freeBytes: number; readonly ownBytes: number };
+  /** The free space of the disk, and the sizes of the node's files and of its reserve, if the host measures them. */
+  readonly disk?: Readonly<Record<"freeBytes" | "ownBytes" | "reserveBytes", number>>;
 }
 
 export const DEFAULT_SIZES: Sizes = {

@@ -93,7 +93,11 @@ systemTest("status --saved says why it cannot use a file or an argument", async 
   Deno.writeFileSync(host.file, newerFile());
   await fails("A --saved", 1, /format 99.*use the newer release that wrote it/);
   Deno.writeFileSync(host.file, new Uint8Array(16_384));
-  await fails("A --saved", 1, /none of its copies has the right checksum\. Move it away/);
+  await fails(
+    "A --saved",
+    1,
+    /none of its copies has the right checksum\. If other members have the data, move it away/,
+  );
   Deno.removeSync(host.file);
   Deno.mkdirSync(host.file);
   await fails("A --saved", 1, /Cannot read the state of node A .*directory/);

@@ -26,7 +26,7 @@ import { serverOf } from "../bench/versions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS, sleep, until } from "../support/until.ts";
 import { log, optionsOf } from "./deploys/script.ts";
-import { stateOf } from "./losses.ts";
+import { wholeStateOf } from "./losses.ts";
 import { UpgradeLoad } from "./upgrade_load.ts";
 
 type Release = "old" | "new";
@@ -153,7 +153,7 @@ async function checkVerdicts(): Promise<void> {
 /** Nodes that have never compared their checksums report no difference either, so this compares their files. */
 async function compareChecksums(): Promise<void> {
   const states = await until("all nodes have saved the same instance", () => {
-    return cluster.names.map((name) => stateOf(cluster, name)!);
+    return cluster.names.map((name) => wholeStateOf(cluster, name));
   }, { holds: (states) => new Set(states.map(({ instanceNumber }) => instanceNumber)).size === 1, intervalMs: 100 });
   const sums = states.map(({ snapshot }) => fnv1a(checksumText(snapshot)));
   log(`the checksums before instance ${states[0]!.instanceNumber} are ${sums.join(", ")}`);

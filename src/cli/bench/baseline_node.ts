@@ -116,7 +116,9 @@ export class BaselineNode {
   #save(accept: Accept): void {
     this.#accept = accept;
     const disk = this.#disk;
-    if (disk instanceof JournalFile) return disk.append(encodeRecord(this.#stateWith(accept), { chosen: [] }, null));
+    if (disk instanceof JournalFile) {
+      return void disk.append(encodeRecord(this.#stateWith(accept), { chosen: [] }, null));
+    }
     disk.seekSync(0, Deno.SeekMode.Start);
     disk.writeSync(encoder.encode(JSON.stringify(accept)));
     disk.syncDataSync();

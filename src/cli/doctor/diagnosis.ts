@@ -127,7 +127,7 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
         : `no quorum of other members can readmit it, so use another member's state or a backup: ${
           commandLine(`recover ${name} --from FILE`, { config: options.config })
         }`;
-      return ["damaged_state", `${file} is damaged: ${why}`, next];
+      return ["damaged_state", `${file} is damaged: ${why}`, probe.advice ?? next];
     }
     case "newer":
       return ["damaged_state", `${file} is from a later release: ${why}`, "keep the file, and install that release"];

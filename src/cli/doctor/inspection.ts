@@ -16,7 +16,7 @@ import {
 import { readLatestState, readStoredFile } from "../../system/storage/legacy/stored_file.ts";
 import { ReplacementMarker } from "../../system/storage/replacement_marker.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
-import { LogDirectories } from "../../system/storage/log_directory.ts";
+import { LogDirectories, MissingDirectory } from "../../system/storage/log_directory.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { quoted } from "../shared/self.ts";
 
@@ -36,7 +36,7 @@ export interface Inspection {
   readonly process: { readonly pid: number; readonly isStopped: boolean } | null;
   readonly state: "usable" | "none" | "damaged" | "foreign" | "newer" | "unconverted" | "unreadable";
   readonly why: string | null;
-  /** What to do with an `unconverted` state. */
+  /** What to do with a state that is `unconverted`, or lacks its directory. */
   readonly advice?: string;
   /** Whether the state file was written with master leases enabled. */
   readonly hasLease: boolean;
@@ -150,7 +150,8 @@ function inspectState(
     return { state: "usable", why: null, hasLease: leaseWindowMs > 0, unreadSegments, ...replaced };
   } catch (error) {
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));
-    return unusable(error.kind, error.message);
+    const advice = error instanceof MissingDirectory && { advice: "put the directory beside the state file" };
+    return { ...unusable(error.kind, error.message), ...advice };
   }
 }
 

@@ -12,7 +12,7 @@ import type { SegmentWriter } from "./segment_writer.ts";
  */
 const JOURNAL_SHARE = 1 / 4;
 /** However small the disk is, a journal may grow to this share of `sizes.journal`. */
-const LEAST_JOURNAL_SHARE = 1 / 8;
+const LEAST_JOURNAL_SHARE = 1 / 16;
 /**
  * The space that two checkpoints leave on a disk is divided by this: one part for each of two journals, one for the
  * histories in the checkpoints, and one for the largest entry.
@@ -46,7 +46,7 @@ export interface Backlog {
   checkpointWeight: number;
   /** How many copies the current journal has of each record. */
   copies: number;
-  /** Whether a file is damaged. */
+  /** Whether a file is damaged, or a checkpoint is unfinished. */
   isDegraded: boolean;
 }
 
@@ -66,31 +66,35 @@ export class Checkpoints {
   }
 
   get isDue(): boolean {
-    const { node: { sizes, state: { contents } }, backlog } = this;
+    const { node: { state: { contents } }, backlog } = this;
+    const copies = this.#copiesThatFit;
+    if (this.#background !== null || copies === 0) return false;
     // Deletions take little space in the journal, so what the store has lost counts too.
     const garbage = backlog.journalBytes + Math.max(backlog.checkpointWeight - contents.weight, 0);
-    const isWanted = garbage >= this.#maxJournalBytes || backlog.isDegraded || backlog.copies !== this.copies;
-    return isWanted && this.#background === null && this.#fits(1, LEAST_JOURNAL_SHARE * sizes.journal);
+    const changesCopies = backlog.copies !== this.copies && copies === this.copies;
+    return garbage >= this.#maxJournalBytes || backlog.isDegraded || changesCopies;
   }
 
   /**
-   * Whether saves must wait. The second half of the new journal is handed out in step with the checkpoint, so that the
-   * disk cannot fill, and yet a save waits for only a few segments.
+   * Whether saves must wait. The second half of the new journal is handed out in step with the checkpoint, so that a
+   * save waits for only a few segments. The journal never gets the space that the checkpoint still needs.
    */
   get isBehind(): boolean {
     const source = this.#background?.checkpoint.source;
     if (source === undefined || source.isComplete) return false;
-    return this.backlog.journalBytes > this.#maxJournalBytes * (1 + source.progress) / 2;
+    return this.backlog.journalBytes > this.#maxJournalBytes * (1 + source.progress) / 2 ||
+      this.#freeBytesAfter(source.copies * (1 - source.progress)) < this.#leastJournalBytes / 2;
   }
 
-  /** Begins to write the store, which must be that of the state. */
-  begin(state: NodeState, generation: number): Checkpoint {
-    const { node: { sizes, state: { contents } }, copies } = this;
+  /** Begins to write the store, which must be that of the state. `isAwaited` says whether a save waits for it. */
+  begin(state: NodeState, generation: number, isAwaited = true): Checkpoint {
+    const { sizes, state: { contents } } = this.node;
+    const copies = Math.max(this.#copiesThatFit, 1);
     this.#abandon();
     const { changes, historyFrom } = this.historyToKeep(contents, state.instanceNumber);
     const segments = segmentsOfStore(contents, changes, 2 * sizes.segment);
     const source = new SegmentSource(generation, copies, segments, contents.weight + totalWeight(changes));
-    this.writer.add(source);
+    this.writer.add(source, isAwaited);
     this.backlog = { journalBytes: 0, checkpointWeight: contents.weight, copies, isDegraded: false };
     return { state, source, historyFrom };
   }
@@ -98,7 +102,7 @@ export class Checkpoints {
   /** Like `begin`, for a checkpoint that `takeComplete` returns. */
   beginInBackground(state: NodeState, generation: number): Checkpoint {
     const { backlog } = this;
-    const checkpoint = this.begin(state, generation);
+    const checkpoint = this.begin(state, generation, false);
     this.#background = { checkpoint, backlog };
     return checkpoint;
   }
@@ -106,12 +110,12 @@ export class Checkpoints {
   /** Returns the background checkpoint once its segments are durable. Gives it up if the disk has filled meanwhile. */
   takeComplete(): Checkpoint | null {
     if (this.#background === null) return null;
-    const { checkpoint, backlog } = this.#background;
-    if (checkpoint.source.isComplete) {
+    const { checkpoint, checkpoint: { source }, backlog } = this.#background;
+    if (source.isComplete) {
       this.#background = null;
       return checkpoint;
     }
-    if (!this.#fits(1 - checkpoint.source.progress)) {
+    if (this.#freeBytesAfter(source.copies * (1 - source.progress)) < 0) {
       this.#abandon();
       // This makes a checkpoint due as soon as one fits.
       this.backlog = {
@@ -145,20 +149,32 @@ export class Checkpoints {
   get #maxJournalBytes(): number {
     const { sizes: { journal }, state: { contents } } = this.node;
     const wanted = Math.max(journal, JOURNAL_SHARE * contents.weight);
-    return Math.max(Math.min(wanted, this.#sparePart), LEAST_JOURNAL_SHARE * journal);
+    return Math.max(Math.min(wanted, this.#sparePart), this.#leastJournalBytes);
+  }
+
+  get #leastJournalBytes(): number {
+    return LEAST_JOURNAL_SHARE * this.node.sizes.journal;
   }
 
   get #sparePart(): number {
-    const { disk } = this.node.sizes;
-    return disk === undefined ? Infinity : (disk.freeBytes + disk.ownBytes - 2 * this.#bytes) / SPARE_PARTS;
+    const { sizes: { disk }, state: { contents } } = this.node;
+    if (disk === undefined) return Infinity;
+    return (disk.freeBytes + disk.ownBytes - 2 * this.copies * checkpointBytesOf(contents)) / SPARE_PARTS;
   }
 
-  get #bytes(): number {
-    return this.copies * checkpointBytesOf(this.node.state.contents);
+  /**
+   * Only a checkpoint frees space, so one copy is better than none. Once it has replaced the old files, a second
+   * checkpoint with two copies usually fits.
+   */
+  get #copiesThatFit(): number {
+    let { copies } = this;
+    while (copies > 0 && this.#freeBytesAfter(copies) < this.#leastJournalBytes) copies--;
+    return copies;
   }
 
-  /** Returns whether this share of a checkpoint fits on the disk. */
-  #fits(share: number, marginBytes = 0): boolean {
-    return share * this.#bytes + marginBytes <= (this.node.sizes.disk?.freeBytes ?? Infinity);
+  /** Returns what the disk would have left after this many copies of the store, if it released its reserve. */
+  #freeBytesAfter(copies: number): number {
+    const { sizes: { disk }, state: { contents } } = this.node;
+    return disk === undefined ? Infinity : disk.freeBytes + disk.reserveBytes - copies * checkpointBytesOf(contents);
   }
 }

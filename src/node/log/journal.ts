@@ -15,7 +15,6 @@ import type { Store } from "../ports.ts";
 import type { ReplicatedValue } from "../replicated_value.ts";
 import { type Checkpoint, Checkpoints } from "./checkpoints.ts";
 import { generationOf, isJournal, type JournalId, journalName, START } from "./files.ts";
-import { wholeBlocks } from "./frames.ts";
 import { encodeRecord, isReplayable, type Progress } from "./records.ts";
 import { loadState } from "./replay.ts";
 import { segmentsOfChanges, SegmentSource } from "./segment_source.ts";
@@ -172,7 +171,7 @@ export class Journal implements Store {
     }
     const { backlog, copies } = this.#checkpoints;
     const source = new SegmentSource(++this.#generation, copies, segmentsOfChanges(changes, sizes.segment), weight);
-    this.#writer.add(source);
+    this.#writer.add(source, true);
     backlog.journalBytes += copies * weight;
     this.#append(state, last, () => ({ snapshot, changes: source.series }), done, source);
   }
@@ -186,10 +185,14 @@ export class Journal implements Store {
     const next = checkpoints.isDue ? idOf(checkpoints.beginInBackground(state, ++this.#generation).source) : undefined;
     const run: Step["run"] = (finished) => {
       const text = encodeRecord(state, progress(), last.acceptor.acceptedValue, next);
-      backlog.journalBytes += backlog.copies * wholeBlocks(text.length);
+      const append: Step["run"] = (written) =>
+        files.append(text, (bytes) => {
+          backlog.journalBytes += bytes;
+          written();
+        });
       if (source !== undefined) this.#names.push(...source.names);
-      if (next === undefined) files.append(text, finished);
-      else this.#startJournal(next, (written) => files.append(text, written), finished);
+      if (next === undefined) append(finished);
+      else this.#startJournal(next, append, finished);
     };
     this.#steps.push({ isReady: () => source?.isComplete !== false && !checkpoints.isBehind, run, done });
   }

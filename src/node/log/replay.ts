@@ -28,7 +28,7 @@ export interface Stored {
   readonly end: Position;
   /** The size of all records. */
   readonly journalBytes: number;
-  /** Whether a record has a damaged copy. */
+  /** Whether a record has a damaged copy, or a checkpoint was interrupted. */
   readonly isDegraded: boolean;
 }
 
@@ -57,7 +57,7 @@ export function readJournals(
       state = { ...record.state, acceptor: record.acceptor, snapshot, log: log! };
       next = record.next;
     });
-    const isDegraded = stored.isDegraded || end.isDegraded;
+    const isDegraded = stored.journal !== undefined || end.isDegraded;
     stored = { state, names, journal, end, journalBytes: stored.journalBytes + end.offset, isDegraded };
   }
   return stored;

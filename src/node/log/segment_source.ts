@@ -1,9 +1,11 @@
 // Cuts a store, or a run of its changes, into segments. Rows and changes are immutable, so a list of references freezes
 // them while the node goes on.
-import { changeBytes, type InstanceChanges, OVERHEAD_BYTES, type StoredLease } from "../../store/rows/changes.ts";
+import { type InstanceChanges, OVERHEAD_BYTES, type StoredLease } from "../../store/rows/changes.ts";
 import type { Contents } from "../../store/rows/contents.ts";
 import type { Row } from "../../store/steps.ts";
 import { type Segment, segmentName, segmentNames, type Series } from "./files.ts";
+import { rowBytes } from "../../store/rows/row.ts";
+import { leaseBytes } from "../../store/sizes.ts";
 
 /** The changes of an instance, with their weight. */
 export type Weighed = readonly [record: InstanceChanges, weight: number];
@@ -84,23 +86,22 @@ export function segmentsOfStore(
   const last = changes.at(-1)?.[0][0] ?? -1;
   function* items(): Generator<Row | StoredLease, void> {
     // A chunk is released once it is written, or it would keep the rows in memory that have been replaced since.
-    for (let chunk; (chunk = chunks.pop()) !== undefined;) {
-      yield* chunk.filter((row) => row[2] < first || row[2] > last);
-    }
+    for (let chunk; (chunk = chunks.pop()) !== undefined;) yield* chunk;
     yield* leases;
   }
   return (function* (): Generator<[Segment, number], void> {
     for (const [run, weight] of runsOf(items(), weightOfItem, maxWeight)) {
       const rows = run.filter((item): item is Row => Array.isArray(item));
-      yield [{ changes: [], weights: [], page: { rows, leases: run.slice(rows.length) as StoredLease[] } }, weight];
+      const page = { rows: rows.filter((row) => row[2] < first || row[2] > last), leases: run.slice(rows.length) };
+      yield [{ changes: [], weights: [], page } as Segment, weight];
     }
     yield* segmentsOfChanges(changes, maxWeight);
   })();
 }
 
-/** An estimate will do, and measuring a row would take as long as encoding it. */
+/** The weights add up to that of the store. */
 function weightOfItem(item: Row | StoredLease): number {
-  return OVERHEAD_BYTES + ("id" in item ? changeBytes(item) : item[0].length + item[1].length);
+  return OVERHEAD_BYTES + ("id" in item ? leaseBytes(item) : rowBytes(item));
 }
 
 function* runsOf<T>(items: Iterable<T>, weigh: (item: T) => number, maxWeight: number): Generator<[T[], number], void> {

@@ -1,7 +1,7 @@
 import type { LogFiles } from "./log_files.ts";
 import type { SegmentSource } from "./segment_source.ts";
 
-/** Writes series of segments, one segment at a time. The latest series goes first, because a save waits for it. */
+/** Writes series of segments, one segment at a time. */
 export class SegmentWriter {
   #sources: SegmentSource[] = [];
   #isWriting = false;
@@ -13,8 +13,10 @@ export class SegmentWriter {
     private readonly written: (error: Error | null) => void,
   ) {}
 
-  add(source: SegmentSource): void {
-    this.#sources.push(source);
+  /** A series for which a save waits goes first. */
+  add(source: SegmentSource, isAwaited: boolean): void {
+    if (isAwaited) this.#sources.unshift(source);
+    else this.#sources.push(source);
   }
 
   /** Stops writing a series, and deletes its segments. */
@@ -27,7 +29,7 @@ export class SegmentWriter {
   advance(): void {
     if (this.#isWriting || this.#sources.length === 0) return;
     this.#sources = this.#sources.filter(({ isComplete }) => !isComplete);
-    const source = this.#sources.at(-1);
+    const source = this.#sources[0];
     if (source === undefined) return;
     const [name, segment] = source.next;
     this.#isWriting = true;

@@ -184,13 +184,15 @@ async function build(options: ServerOptions, resources: AsyncDisposableStack): P
   const refusal = state && node.membership.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
+  const gauge: HostGauge = new HostGauge(node.state, sizes, saver.files, saver.journal);
+  // The first save may begin a checkpoint, which must fit on the disk.
+  gauge.limits();
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   await saver.saveAtStartup();
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
   monitor.isEmbedded = options.isEmbedded === true;
   monitor.withOtherProtocol = withOtherProtocol;
-  const gauge: HostGauge = new HostGauge(node.state, sizes, saver.files, saver.journal);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
   for (const { text } of keptStateTroubles(name, store)) warn(text);

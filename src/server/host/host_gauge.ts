@@ -197,7 +197,7 @@ export class HostGauge {
     const disk = this.#files.measure(logDirectory(store.statePath, this.log.directory), this.#freeBytes);
     store.savesSpace = disk.freeBytes < WORKING_BYTES;
     // A checkpoint may use the space of a reserve that has been released.
-    sizes.disk = { freeBytes: this.#freeBytes, ownBytes: disk.ownBytes };
+    sizes.disk = { ...disk, freeBytes: this.#freeBytes };
     return this.#disk = disk;
   }
 }

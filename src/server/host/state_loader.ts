@@ -4,10 +4,10 @@ import { type NodeState, type Owner, StateDamage } from "../../node/node_state.t
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { dirname } from "../../system/platform/paths.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
-import { exists, removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
-import { logDirectory } from "../../system/storage/log_directory.ts";
+import { removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
+import { MissingDirectory } from "../../system/storage/log_directory.ts";
 import { largeStoreOf, startError } from "../../system/storage/saved_state.ts";
-import { copyAside, type StateStore } from "../../system/storage/state_store.ts";
+import { copyAside } from "../../system/storage/state_store.ts";
 import type { NodeLog } from "./log.ts";
 import type { StateSaver } from "./state_saver.ts";
 import { MIN_MEMBERS_TO_HEAL } from "../../node/log/checkpoints.ts";
@@ -42,7 +42,7 @@ export async function loadSavedState(options: LoadOptions): Promise<NodeState | 
     return null;
   } catch (error) {
     if (!(error instanceof StateDamage)) throw error;
-    if (error.kind !== "damaged" || lacksDirectory(checkpoint, store)) throw startError(error, owner, store.path);
+    if (error.kind !== "damaged" || error instanceof MissingDirectory) throw startError(error, owner, store.path);
     const members = checkpoint?.snapshot.members.members ?? options.node.voters;
     if (members.length >= MIN_MEMBERS_TO_HEAL) return heal(error, options);
     throw new StateError(
@@ -54,12 +54,6 @@ export async function loadSavedState(options: LoadOptions): Promise<NodeState | 
 
 function wasRemoved({ wasMember, snapshot: { members } }: NodeState, { name }: Owner): boolean {
   return wasMember && members.members.every((member) => member.name !== name);
-}
-
-/** A file without its whole directory was moved, and is not damaged. Its operator is told to bring the rest. */
-function lacksDirectory(checkpoint: NodeState | null, { path, machine }: StateStore): boolean {
-  const directory = checkpoint?.log?.directory;
-  return typeof directory === "string" && !exists(machine, logDirectory(path, directory));
 }
 
 /**

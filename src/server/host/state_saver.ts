@@ -9,8 +9,9 @@ import { PROTOCOL_VERSION } from "../../store/protocol_version.ts";
 export class StateSaver {
   readonly journal: Journal;
   readonly files: LogStore;
-  /** Called if a background write fails while no save waits for it. */
-  failed: (error: Error) => void = () => {};
+  /** Resolves if a write fails while no save waits for it. The node must then stop. */
+  readonly failed: Promise<Error>;
+  readonly #fail: (error: Error) => void;
   /** Called between steps, after the free space on a nearly full disk has changed. */
   spaceChanged: () => void = () => {};
   #isSpaceChangeQueued = false;
@@ -26,8 +27,9 @@ export class StateSaver {
     readonly owner: Owner,
     private readonly warn: (text: string) => void,
   ) {
+    ({ promise: this.failed, resolve: this.#fail } = Promise.withResolvers<Error>());
     const files = this.files = new LogStore(store, owner);
-    this.journal = new Journal(node, files, (error) => this.failed(error));
+    this.journal = new Journal(node, files, this.#fail);
     files.reserveDescriptor();
     files.spaceChanged = () => this.#queueSpaceChange();
     // Until the server takes over, nothing else catches a failure of what follows a background write.
@@ -35,7 +37,7 @@ export class StateSaver {
       try {
         run();
       } catch (error) {
-        this.failed(asError(error));
+        this.#fail(asError(error));
       }
     };
     files.reserveReleased = () => {
@@ -99,13 +101,13 @@ export class StateSaver {
       this.#damagedPath = path;
       this.journal.repair();
     }
-    if (this.journal.isCheckpointDue) this.save(this.node.save(), (error) => error && this.failed(error));
+    if (this.journal.isCheckpointDue) this.save(this.node.save(), (error) => error && this.#fail(error));
   }
 
   /** Saves the node's present state. Call it while no effect loop runs. */
   saveAtStartup(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.failed = reject;
+      this.failed.then(reject);
       this.save(this.node.save(), (error) => error === null ? resolve() : reject(error));
     });
   }

@@ -54,10 +54,10 @@ function hostWithFiles(Kind: typeof SimLogFiles): typeof Host {
 
 /** Reports a record as durable when its write begins. The next write completes it. */
 class SkipsRecordSync extends SimLogFiles {
-  override append(text: string, done: () => void): void {
+  override append(text: string, done: (bytes: number) => void): void {
     this.disk.complete();
     super.append(text, () => {});
-    done();
+    done(text.length);
   }
 
   override replaceStateFile(state: NodeState, done: () => void): void {

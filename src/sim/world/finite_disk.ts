@@ -38,7 +38,7 @@ function measureDisk({ node, files, options }: Host): { resource: string; spareW
   const ownBytes = files.bytes;
   const contents = node?.state.contents;
   const isTaken = nowMs < options.sharedUntilMs! && new Random(options.seed, Math.floor(nowMs / PERIOD_MS)).chance(0.5);
-  const disk = { freeBytes: isTaken ? 0 : files.capacity - ownBytes, ownBytes };
+  const disk = { freeBytes: isTaken ? 0 : files.capacity - ownBytes, ownBytes, reserveBytes: 0 };
   if (node !== null) node.sizes.disk = disk;
   const { bytes = 0, rows, longestValue = 0 } = contents ?? {};
   return { resource: "disk", spareWeight: spareOnDisk(disk, bytes, rows?.size ?? 0, longestValue) };

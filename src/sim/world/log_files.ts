@@ -6,6 +6,7 @@ import { encodeState, type NodeState, type Owner, StateDamage } from "../../node
 import type { SimDisk } from "./disk.ts";
 import { SimJournalFile } from "./journal_file.ts";
 import type { LogFiles } from "../../node/log/log_files.ts";
+import { wholeBlocks } from "../../node/log/frames.ts";
 
 interface SegmentFile {
   readonly text: string;
@@ -98,11 +99,11 @@ export class SimLogFiles implements LogFiles {
     this.#journal.truncate(end);
   }
 
-  append(text: string, done: () => void): void {
+  append(text: string, done: (bytes: number) => void): void {
     const journal = this.#journal!;
     this.disk.write({
       text,
-      done,
+      done: () => done(journal.copies * wholeBlocks(text.length)),
       complete: () => journal.append(text),
       interrupt: (random, survives) => journal.tear(text, random, survives),
     });

@@ -56,7 +56,7 @@ export class OwnFiles {
   measure(
     logDirectory: string,
     freeBytes: number,
-  ): { readonly freeBytes: number; readonly ownBytes: number } {
+  ): Readonly<Record<"freeBytes" | "ownBytes" | "reserveBytes", number>> {
     const known = this.#sizes;
     let ownBytes = sizeOf(this.machine, this.statePath);
     this.#sizes = new Map();
@@ -73,7 +73,7 @@ export class OwnFiles {
     }
     const reserveBytes = sizeOf(this.machine, reservePath(this.statePath));
     const missingBytes = Math.max(wantedReserve(freeBytes + reserveBytes, ownBytes) - reserveBytes, 0);
-    return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes };
+    return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes, reserveBytes };
   }
 
   /** Adds to the reserve if it is too small and the disk has space. */

@@ -59,8 +59,8 @@ export class JournalFile {
     }
   }
 
-  /** Returns when the record is durable. Throws a `StateError`. */
-  append(text: string): void {
+  /** Returns the size of the record, once it is durable. Throws a `StateError`. */
+  append(text: string): number {
     const bytes = encodeFrame(text, CODEC, { save: this.#records, copies: this.copies, allocate: this.#allocate });
     const needed = this.#offset + bytes.length + BLOCK_BYTES;
     if (needed > this.#size) this.#grow(needed, bytes.length);
@@ -69,6 +69,7 @@ export class JournalFile {
     this.#lastOffset = this.#offset;
     this.#offset += bytes.length;
     this.#records++;
+    return bytes.length;
   }
 
   /**

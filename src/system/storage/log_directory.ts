@@ -22,6 +22,14 @@ export function encodeSegment(segment: Segment, copies: number, scratch: Scratch
   return encodeFrame(JSON.stringify(segment), CODEC, { copies, allocate: (length) => scratch.take(length) });
 }
 
+/** A state file was moved without its directory. That is no fault of the disk, and its operator can mend it. */
+export class MissingDirectory extends StateDamage {
+  constructor(path: string) {
+    const advice = "If the file was moved or copied, bring that directory too. Without it, the file is of no use";
+    super("damaged", `its keys are in the directory ${path}, which is missing. ${advice}`);
+  }
+}
+
 /** The log directories beside one state file. */
 export class LogDirectories implements LogReader {
   readonly #scratch = new Scratch();
@@ -73,15 +81,14 @@ export class LogDirectories implements LogReader {
 
   #reading<T>(path: string, use: (read: ReadBytes) => T, scratch: Scratch = this.#scratch): T {
     const file = step("read", path, () => absentAsNull(() => this.machine.files.openSync(path, { read: true })));
-    if (file === null) throw new StateDamage("damaged", this.whyMissing(path));
+    if (file === null) throw this.missing(path);
     const read = bufferedReader(file, scratch);
     return closing(file, () => use((offset, length) => step("read", path, () => read(offset, length))));
   }
 
-  protected whyMissing(path: string): string {
-    if (exists(this.machine, dirname(path))) return `its file ${path} is missing`;
-    return `its keys are in the directory ${dirname(path)}, which is missing. ` +
-      "If the file was moved or copied, bring that directory too. Without it, the file is of no use";
+  protected missing(path: string): StateDamage {
+    if (!exists(this.machine, dirname(path))) return new MissingDirectory(dirname(path));
+    return new StateDamage("damaged", `its file ${path} is missing`);
   }
 
   #namesIn(path: string): string[] {

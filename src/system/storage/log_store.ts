@@ -20,7 +20,7 @@ import {
 import { CODEC } from "./codec.ts";
 import { isDiskFull, releaseReserve } from "./disk_space.ts";
 import { emptyJournal, JournalFile } from "./journal_file.ts";
-import { encodeSegment, LogDirectories, logDirectory } from "./log_directory.ts";
+import { encodeSegment, LogDirectories, logDirectory, MissingDirectory } from "./log_directory.ts";
 import { damageError, type StateStore } from "./state_store.ts";
 import type { LogFiles } from "../../node/log/log_files.ts";
 
@@ -85,9 +85,8 @@ export class LogStore extends LogDirectories implements LogFiles {
     this.#journal = new JournalFile(this.machine, this.pathOf(directory, journalName(journal)), journal.copies, end);
   }
 
-  append(text: string, done: () => void): void {
-    this.#withDiskReserve(() => this.#journal!.append(text));
-    done();
+  append(text: string, done: (bytes: number) => void): void {
+    done(this.#withDiskReserve(() => this.#journal!.append(text)));
   }
 
   replaceStateFile(state: NodeState, done: () => void): void {
@@ -123,7 +122,8 @@ export class LogStore extends LogDirectories implements LogFiles {
    */
   findDamage(): string | null {
     const path = this.#findDamage();
-    if (path !== null && !exists(this.machine, dirname(path))) throw damageError(this.statePath, this.whyMissing(path));
+    const damage = path === null ? null : this.missing(path);
+    if (damage instanceof MissingDirectory) throw damageError(this.statePath, damage.message);
     return path;
   }
 
@@ -203,12 +203,12 @@ export class LogStore extends LogDirectories implements LogFiles {
   }
 
   /** The second attempt writes everything again, so it does not rely on data that a failed sync has dropped. */
-  #withDiskReserve(write: () => void): void {
+  #withDiskReserve<T>(write: () => T): T {
     try {
-      write();
+      return write();
     } catch (error) {
       if (!isDiskFull(error) || !releaseReserve(this.machine, this.statePath, this.reserveReleased)) throw error;
-      write();
+      return write();
     }
   }
 

@@ -17,7 +17,7 @@ import {
   writeAtomically,
 } from "./atomic_file.ts";
 import { ignoreErrors, StateError } from "../platform/errors.ts";
-import { encodeState, type NodeState, type Owner } from "../../node/node_state.ts";
+import { encodeState, type NodeState, type Owner, STATE_FORMAT } from "../../node/node_state.ts";
 import { BLOCK_BYTES, encodeFrame, firstIntactCopy, readerOf } from "../../node/log/frames.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
@@ -111,7 +111,9 @@ export class StateStore {
 
   #remember(bytes: Uint8Array): void {
     const half = bytes.length / 2;
-    const isIntact = Buffer.compare(bytes.subarray(0, half), bytes.subarray(half)) === 0;
+    // The halves of an earlier format differ.
+    const isIntact = Buffer.compare(bytes.subarray(0, half), bytes.subarray(half)) === 0 ||
+      !decodeStateFile(bytes)?.startsWith(`{"format":${STATE_FORMAT},`);
     this.#known = { checksum: CODEC.checksum(bytes, 0), text: textChecksumOf(bytes), isIntact };
   }
 
@@ -154,7 +156,8 @@ export function damageError(path: string, damage: string): StateError {
 /** Returns recovery instructions for an unusable state file. */
 export function adviceFor(path: string): string {
   const damaged = quoted(`${path}.damaged`);
-  return `Move it away (mv -i ${quoted(path)} ${damaged}) and start the node again: the other members readmit it. ` +
+  return `If other members have the data, move it away (mv -i ${quoted(path)} ${damaged}) and start the node again: ` +
+    `they readmit it. Otherwise use paxos recover with a backup, because a node without peers would start empty. ` +
     `Its keys stay in a .log directory beside it, which paxos doctor then lists for deletion. ` +
     `Never put an older copy in its place.`;
 }

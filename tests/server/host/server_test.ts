@@ -84,7 +84,7 @@ systemTest("a node started from a superseded state file exits with advice", asyn
   assert(error instanceof ConfigurationError);
   assertMatch(
     error.message,
-    /^the state file of node C is an older copy: another one has had its place since instance \d+\. Move it away \(mv /,
+    /^the state file of node C is an older copy: another one has had its place since instance \d+\. If other members have the data, move it away \(mv /,
   );
 });
 

@@ -222,6 +222,7 @@ systemTest("a node of 0.9 keeps its files until it has something to remember, so
   const before = [host.disk.readFileSync(PATH), host.disk.files];
   await host.commit();
   host.saver.maintain();
+  assertEquals(host.warnings, []);
   assertEquals([host.disk.readFileSync(PATH), host.disk.files], before);
   await host.votes(1);
   assertStringIncludes(new TextDecoder().decode(host.disk.readFileSync(PATH)), '{"format":6,');

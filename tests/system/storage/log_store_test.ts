@@ -111,12 +111,12 @@ Deno.test("an idle node frees the space of deleted keys", async () => {
   for (let key = 0; key < 10; key++) host.apply(put(host, `k${key}`, "x".repeat(10_000)));
   await host.commit();
   for (let key = 0; key < 10; key++) host.apply(put(host, `k${key}`, null));
-  host.sizes.disk = { freeBytes: 0, ownBytes: 100_000 };
+  host.sizes.disk = { freeBytes: 0, ownBytes: 100_000, reserveBytes: 0 };
   await host.commit();
   const before = logFilesOf(host.disk);
   await maintain(host);
   assertEquals(logFilesOf(host.disk), before, "no checkpoint begins without space for it");
-  host.sizes.disk = { freeBytes: 20_000, ownBytes: 0 };
+  host.sizes.disk = { freeBytes: 20_000, ownBytes: 0, reserveBytes: 0 };
   await maintain(host);
   assertEquals(logFilesOf(host.disk).filter((path) => textOf(host.disk, path).includes("xxx")), []);
   assertEquals(reloaded(host), host.text);
@@ -127,7 +127,7 @@ Deno.test("a checkpoint is given up when the disk fills, and is written once the
   const before = logFilesOf(host.disk);
   host.saver.journal.repair();
   host.saver.maintain();
-  host.sizes.disk = { freeBytes: 0, ownBytes: 0 };
+  host.sizes.disk = { freeBytes: 0, ownBytes: 0, reserveBytes: 0 };
   await maintain(host);
   assertEquals(logFilesOf(host.disk).filter((path) => !before.includes(path)), ["state/A.a0.log/2-journal.json"]);
   await host.votes(2);
@@ -136,6 +136,55 @@ Deno.test("a checkpoint is given up when the disk fills, and is written once the
   await maintain(host);
   assertEquals(logFilesOf(host.disk).filter((path) => !path.includes("/3-")), []);
   assertEquals(reloaded(host), host.text);
+});
+
+Deno.test("a checkpoint counts on the reserve, and has one copy if two do not fit", async () => {
+  const host = new LoggedHost(new CrashDisk(randomFrom(1)));
+  host.apply(put(host, "key", "x".repeat(50_000)));
+  await host.commit();
+  const copies = () => readCheckpoint(host.store, OWNER)!.log!.journal!.copies;
+  host.sizes.disk = { freeBytes: 0, ownBytes: 200_000, reserveBytes: 60_000 };
+  await maintain(host);
+  assertEquals(copies(), 2, "nothing is gained by giving up a copy now");
+  await host.votes(2);
+  await maintain(host);
+  assertEquals(copies(), 1);
+  host.sizes.disk = { ...host.sizes.disk, freeBytes: 60_000 };
+  await maintain(host);
+  assertEquals([copies(), reloaded(host)], [2, host.text]);
+});
+
+Deno.test("the limit on a journal counts bytes, also for text beyond ASCII", async () => {
+  const host = await running();
+  host.vote(put(host, "key", "漢".repeat(host.sizes.journal / 3)));
+  await host.commit();
+  assert(host.saver.journal.isCheckpointDue);
+});
+
+Deno.test("a save that waits for the segments of its changes does not wait for a checkpoint too", async () => {
+  const host = newHost();
+  for (let key = 0; key < 50; key++) host.apply(put(host, `k${key}`, "x".repeat(600)));
+  await host.commit();
+  let segments = 0;
+  host.disk.before = (verb, path) => void (segments += Number(verb === "rename" && /\d\.json/.test(path)));
+  host.catchUp(2, "changes");
+  host.saver.journal.repair();
+  const written = await new Promise<number>((resolve) => host.saver.save(host.save(), () => resolve(segments)));
+  await host.saver.files.idle();
+  assert(written <= 2 && segments > 50, `${written} of ${segments}`);
+  assertEquals(reloaded(host), host.text);
+});
+
+Deno.test("a checkpoint that a crash has interrupted begins again, and its failure is never lost", async () => {
+  const host = await running();
+  host.saver.journal.repair();
+  host.saver.maintain();
+  const next = new LoggedHost(host.disk.afterKill());
+  next.load();
+  await next.saver.saveAtStartup();
+  next.disk.isFull = true;
+  assertStringIncludes((await next.saver.failed).message, "ENOSPC");
+  await host.saver.close();
 });
 
 Deno.test("a node whose peers are no quorum any more writes two copies of everything", async () => {

@@ -82,7 +82,7 @@ export class LoggedHost {
     const { text } = this;
     this.allowed = [...this.allowed, text];
     await new Promise<void>((resolve, reject) => {
-      this.saver.failed = (error) => reject(this.#failure = error);
+      this.saver.failed.then((error) => reject(this.#failure = error));
       this.saver.save(this.save(), (error) => {
         if (error !== null) return reject(error);
         this.allowed = [text];
