@@ -53,7 +53,7 @@ function confirm(from: string, question: string): string {
   const { memory, check: answersCheck } = message.hello;
   const recalls = { memory, progress: null };
   const hello = { memory: `${from.toLowerCase()}1`, asks: false, recalls, answersCheck };
-  return JSON.stringify({ ...envelope, from, message: { ...message, hello } });
+  return JSON.stringify({ ...envelope, from, message: { ...message, hello, takesChunks: undefined } });
 }
 
 /** Runs node A from the documented state file. The test plays the client and both peers. */

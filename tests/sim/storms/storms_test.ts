@@ -26,7 +26,7 @@ Deno.test("the checkers see the votes and decisions that a replaced host does no
 
 Deno.test("an empty node does not bootstrap with a removed initial member that joins again", () => {
   let wereBothEmpty = false;
-  const storm = new Storm({ seed: 160860, forks: [] }, SUBJECTS["members that replace each other"]!, () => {
+  const storm = new Storm({ seed: 30, forks: [] }, SUBJECTS["members that replace each other"]!, () => {
     wereBothEmpty ||= ["B", "C"].every((name) => storm.world.hosts.get(name)!.node?.instanceNumber === 0);
   });
   assertEquals([storm.run().violation, wereBothEmpty], [null, true]);
