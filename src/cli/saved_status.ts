@@ -8,7 +8,6 @@ import { escapeForTerminal } from "../system/platform/escape.ts";
 import { findStateFile } from "../system/storage/legacy/border.ts";
 import { readLatestState } from "../system/storage/legacy/stored_file.ts";
 import type { StoredState } from "../system/storage/legacy/stored_state.ts";
-import { adviceFor } from "../system/storage/state_store.ts";
 import { EXIT } from "./shared/command.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
 import type { Terminal } from "./shared/terminal.ts";
@@ -68,7 +67,10 @@ function read(stateDir: string, owner: Owner): { path: string; state: StoredStat
     if (osCode(error) !== null) throw failure(osReason(error), WHERE);
     if (!(error instanceof StateDamage)) throw error;
     // The message about a newer file has its own advice.
-    throw failure(error.message, { damaged: adviceFor(path), foreign: WHERE, newer: "" }[error.kind]);
+    throw failure(
+      error.message,
+      { damaged: "To repair the node, follow the advice of `paxos doctor`.", foreign: WHERE, newer: "" }[error.kind],
+    );
   }
   if (state === null) throw failure("the file does not exist", WHERE);
   return { path, state };

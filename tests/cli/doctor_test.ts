@@ -62,7 +62,7 @@ longTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or dama
   const [damaged] = await findings(cluster);
   assertEquals([damaged?.kind, damaged?.next], [
     "damaged_state",
-    `start it, and it heals from the other members: ${start(cluster, "C")}`,
+    `start it, and it heals from the other members, if those with intact states are a majority: ${start(cluster, "C")}`,
   ]);
   Deno.writeFileSync(cluster.stateFile("C"), newerFile());
   assertEquals((await findings(cluster))[0]?.next, "keep the file, and install that release");

@@ -96,7 +96,7 @@ systemTest("status --saved says why it cannot use a file or an argument", async 
   await fails(
     "A --saved",
     1,
-    /none of its copies has the right checksum\. If other members have the data, move it away/,
+    /none of its copies has the right checksum\. To repair the node/,
   );
   Deno.removeSync(host.file);
   Deno.mkdirSync(host.file);

@@ -123,7 +123,7 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
     }
     case "damaged": {
       const next = reports.length >= MIN_MEMBERS_TO_HEAL
-        ? `start it, and it heals from the other members: ${start}`
+        ? `start it, and it heals from the other members, if those with intact states are a majority: ${start}`
         : `no quorum of other members can readmit it, so use another member's state or a backup: ${
           commandLine(`recover ${name} --from FILE`, { config: options.config })
         }`;

@@ -131,7 +131,7 @@ function completeState(state: FoundFile, path: string, search: Search): FoundFil
   const damage = damageOf(state, search);
   if (damage === null) return state;
   throw new ConfigurationError(
-    `Cannot recover from ${path}: ${damage}. Use a complete copy from a stopped node, or a backup.`,
+    `Cannot recover from ${path}: ${damage}. Use a complete copy from a stopped node, only the other files, or a backup.`,
   );
 }
 

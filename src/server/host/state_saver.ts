@@ -31,6 +31,7 @@ export class StateSaver {
     const files = this.files = new LogStore(store, owner);
     this.journal = new Journal(node, files, this.#fail);
     files.reserveDescriptor();
+    files.foundDamage = (path) => this.#repair(path);
     files.spaceChanged = () => this.#queueSpaceChange();
     // Until the server takes over, nothing else catches a failure of what follows a background write.
     files.resume = (run) => {
@@ -94,14 +95,16 @@ export class StateSaver {
    */
   maintain(): void {
     const path = this.store.looksIntact() ? this.files.findDamage() : this.store.path;
-    if (path !== null) {
-      if (path !== this.#damagedPath) {
-        this.warn(`${path} is damaged, so node ${this.owner.name} writes its files again from memory; check its disk`);
-      }
-      this.#damagedPath = path;
-      this.journal.repair();
-    }
+    if (path !== null) this.#repair(path);
     if (this.journal.isCheckpointDue) this.save(this.node.save(), (error) => error && this.#fail(error));
+  }
+
+  #repair(path: string): void {
+    if (path !== this.#damagedPath) {
+      this.warn(`${path} is damaged, so node ${this.owner.name} writes its files again from memory; check its disk`);
+    }
+    this.#damagedPath = path;
+    this.journal.repair();
   }
 
   /** Saves the node's present state. Call it while no effect loop runs. */

@@ -33,6 +33,8 @@ const CHECKS_PER_SCRUB = 4;
 export class LogStore extends LogDirectories implements LogFiles {
   /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
+  /** Called if the journal that a start has read has a damaged copy of a record. */
+  foundDamage: (path: string) => void = () => {};
   /** Called when a segment is durable, with the function that continues. */
   resume: (run: () => void) => void = (run) => run();
   /** Called when a file was created or deleted while `savesSpace` is set. */
@@ -83,6 +85,7 @@ export class LogStore extends LogDirectories implements LogFiles {
     this.#journal?.close();
     this.#journal = null;
     this.#journal = new JournalFile(this.machine, this.pathOf(directory, journalName(journal)), journal.copies, end);
+    if (end.isDegraded) this.foundDamage(this.#journal.path);
   }
 
   append(text: string, done: (bytes: number) => void): void {

@@ -129,7 +129,8 @@ export class StateStore {
     if (bytes === null) {
       throw new StateError(
         `The state file ${path} is gone: it was deleted, or its disk was unmounted. ` +
-          "Make sure that the disk is there, and start the node again: if the file is lost, the other members readmit the node.",
+          "Make sure that the disk is there, and start the node again. If the file is lost, the other members readmit " +
+          "the node; if it has no peers, use paxos recover with a backup instead.",
       );
     }
     if (CODEC.checksum(bytes, 0) === known.checksum) return known.isIntact;

@@ -93,6 +93,7 @@ systemTest("a lone node starts from its second copy, and refuses to start if bot
   damageValue(servers, "A", "precious", 1);
   const { generation } = readState(servers.stateFile("A"))!.checkpoint.log!;
   assertEquals((await servers.start("A", { config })).node.state.store.read("key"), "precious");
+  assertStringIncludes(warningsOf(servers, "A"), "journal.json is damaged");
   await servers.until(
     "A has new files",
     () => readState(servers.stateFile("A"))!.checkpoint.log!.generation > generation,
