@@ -121,7 +121,6 @@ longTest("a node sets its store aside if two rolled-back nodes contradict it, an
   const config = configure(servers);
   const state = `${servers.directory}/test`;
   const copy = `${servers.directory}/copy`;
-  // Large enough to be kept in segments.
   for (const key of ["a", "b", "c"]) await write(servers, client, key, "x".repeat(200_000), "ABC");
   for (const name of "ABC") await servers.stop(name);
   cpSync(state, copy, { recursive: true });
@@ -135,7 +134,7 @@ longTest("a node sets its store aside if two rolled-back nodes contradict it, an
   await write(servers, client, "after", "all", "ABC");
 
   const kept = `${state}/C.kept/C.json`;
-  assert(readState(kept)!.state.log!.next > 0 && logged(servers, "C", kept));
+  assert(readState(kept)!.state.snapshot.digest!.keys >= 4 && logged(servers, "C", kept));
   const status = await paxos(["status", ...config]);
   assertEquals(status.code, 1);
   assertStringIncludes(status.printed.join("\n"), `--from ${kept}`);

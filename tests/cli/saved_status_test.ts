@@ -11,10 +11,11 @@ import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
 import { entryOf } from "../support/operations.ts";
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
+import type { NodeState } from "../../src/node/node_state.ts";
 
 const OWNER = { name: "A", cluster: "recorded" };
 const recording = (path: string) => fileURLToPath(new URL(`../promises/${path}`, import.meta.url));
-const recordedState = () => readStoredFile(recording("0.9.0/state/recorded/A.json"))!.state;
+const recordedState = () => readStoredFile(recording("0.9.0/state/recorded/A.json"))!.state as NodeState;
 
 /** A host that the environment configures, with a copy of a recorded state directory. */
 function hostWith(source: string) {

@@ -151,7 +151,8 @@ longTest("recover keeps the directory's owner, and doctor then blames the nodes 
   for (const [path, bytes] of old) Deno.writeFileSync(path, bytes);
   for (const name of "ABC") await servers.start(name, { join: true, nodeClass: NeverEndsNode });
   const { code, printed } = await paxos(["doctor", ...config]);
-  assertEquals([code, printed.length], [1, 5]);
+  assertEquals([code, printed.length], [1, 8]);
+  assertStringIncludes(printed[5]!, "holds the keys of an earlier state file of node A");
   assertMatch(printed[4]!, /^ {2}code: separate_clusters /);
   assertMatch(printed[0]!, /^cluster \w+: A at instance \d{8,};/);
   assertMatch(printed[1]!, /^cluster \w+: B and C at instance \d+;/);

@@ -1,6 +1,9 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { killNode } from "./kill9.ts";
+import { cpSync } from "node:fs";
+import { dirname } from "node:path";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 
 longTest("a node that is killed ten times while it votes keeps every promise", async () => {
   const { answers, instances, violations } = await killNode(10);
@@ -9,10 +12,12 @@ longTest("a node that is killed ten times while it votes keeps every promise", a
 });
 
 longTest("the kill test detects a node whose state file was rolled back", async () => {
-  let first: Uint8Array | null = null;
+  using copy = temporaryDirectory("paxos-test-");
+  let hasCopy = false;
   const { violations } = await killNode(10, (path) => {
-    first ??= Deno.readFileSync(path);
-    Deno.writeFileSync(path, first);
+    const [from, to] = hasCopy ? [copy.path, dirname(path)] : [dirname(path), copy.path];
+    cpSync(from, to, { recursive: true });
+    hasCopy = true;
   });
   assertMatch(violations[0] ?? "", /after promising number \d+ at instance \d+/);
 });

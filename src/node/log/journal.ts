@@ -77,7 +77,7 @@ export class Journal implements Store {
    */
   load(checkpoint: NodeState, chain?: ChainState): NodeState {
     const { files } = this;
-    const { state, names, journal, end, ...backlog } = loadState(checkpoint, files, chain);
+    const { state, names, journals, checkpointWeight } = loadState(checkpoint, files, chain);
     const { log } = checkpoint;
     this.#generation = names.reduce((last, name) => Math.max(last, generationOf(name)), log?.generation ?? 0);
     let directory = log?.directory ?? checkpoint.memory;
@@ -85,13 +85,19 @@ export class Journal implements Store {
       if (log !== undefined) throw new StateDamage("damaged", "it is an old copy: its directory has later saves");
     }
     if (log !== undefined || directory !== checkpoint.memory) this.#directory = directory;
-    if (journal !== undefined) files.openJournal(directory, journal, end);
+    // A kill may have left the last record of any journal unsynced, including one that names the next.
+    for (const [journal, end] of journals) files.openJournal(directory, journal, end);
     files.keepOnly(directory, names);
     if (log === undefined) return state;
     this.#names = [...names];
     this.#last = { state, contents: (state.snapshot as Summary)[MISSING] as Contents };
-    this.#withoutJournal = journal === undefined ? checkpoint : null;
-    this.#checkpoints.backlog = { ...backlog, copies: journal?.copies ?? 2 };
+    this.#withoutJournal = journals.length === 0 ? checkpoint : null;
+    this.#checkpoints.backlog = {
+      journalBytes: journals.reduce((sum, [, { offset }]) => sum + offset, 0),
+      checkpointWeight,
+      copies: journals.at(-1)?.[0].copies ?? 2,
+      isDegraded: journals.length > 1 || journals.some(([, end]) => end.isDegraded),
+    };
     return state;
   }
 

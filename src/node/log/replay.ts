@@ -13,7 +13,6 @@ import {
   type Position,
   segmentNames,
   type Series,
-  START,
 } from "./files.ts";
 import { decodeRecord, type SaveRecord } from "./records.ts";
 
@@ -23,13 +22,8 @@ export interface Stored {
   readonly state: NodeState;
   /** The files that it needs. */
   readonly names: readonly string[];
-  /** The last journal, and where it ends. */
-  readonly journal: JournalId | undefined;
-  readonly end: Position;
-  /** The size of all records. */
-  readonly journalBytes: number;
-  /** Whether a record has a damaged copy, or a checkpoint was interrupted. */
-  readonly isDegraded: boolean;
+  /** Its journals in order, each with the position where it ends. */
+  readonly journals: readonly (readonly [journal: JournalId, end: Position])[];
 }
 
 /**
@@ -43,10 +37,10 @@ export function readJournals(
 ): Stored {
   const log = logOf(checkpoint);
   const names = log === undefined ? [] : segmentNames(log);
-  let stored: Stored = { state: checkpoint, names, journal: undefined, end: START, journalBytes: 0, isDegraded: false };
+  const journals: [JournalId, Position][] = [];
+  let state = checkpoint;
   for (let next = log?.journal; next !== undefined;) {
     const journal: JournalId = next;
-    let { state } = stored;
     next = undefined;
     names.push(journalName(journal));
     const end = files.readJournal(log!.directory, journal, (text) => {
@@ -57,10 +51,9 @@ export function readJournals(
       state = { ...record.state, acceptor: record.acceptor, snapshot, log: log! };
       next = record.next;
     });
-    const isDegraded = stored.journal !== undefined || end.isDegraded;
-    stored = { state, names, journal, end, journalBytes: stored.journalBytes + end.offset, isDegraded };
+    journals.push([journal, end]);
   }
-  return stored;
+  return { state, names, journals };
 }
 
 /**

@@ -106,7 +106,7 @@ Deno.test("the live heap decides whether a store may grow, and a small store may
   assertEquals(mayGrow(620, 870, 345, 256), [true, true]);
   assertEquals(mayGrow(620, 870, 425, 200), [false, false]);
   assertEquals(mayGrow(64, 128, 40, 1), [true, true]);
-  assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB, stateFileBytes: 4 * MB }, MB, 1000, 1000) > 0, true);
+  assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB }, MB, 1000, 1000) > 0, true);
 });
 
 /** Returns the space for growth on a disk of this size, whose reserve file takes a fifth, or 32 MB. */
@@ -114,7 +114,7 @@ function spareOn(diskBytes: number, bytes: number, keyBytes: number, longest = k
   const limit = diskBytes - Math.min(diskBytes / 5, 32 * MB);
   const ownBytes = 3 * bytes;
   return spareOnDisk(
-    { freeBytes: limit - ownBytes, ownBytes, stateFileBytes: 2 * MB },
+    { freeBytes: limit - ownBytes, ownBytes },
     bytes,
     bytes / keyBytes,
     longest,

@@ -175,6 +175,17 @@ Deno.test("a save that waits for the segments of its changes does not wait for a
   assertEquals(reloaded(host), host.text);
 });
 
+Deno.test("a start syncs the record that names the current journal, if a kill has left it unsynced", async () => {
+  const host = await running();
+  host.disk.ignoresSync = (path) => path.endsWith("1-journal.json");
+  host.saver.journal.repair();
+  host.vote();
+  host.saver.save(host.save(), () => {});
+  const next = new LoggedHost(host.disk.afterKill());
+  assertEquals([next.load(), reloaded(next)], [host.text, host.text]);
+  await host.saver.close();
+});
+
 Deno.test("a checkpoint that a crash has interrupted begins again, and its failure is never lost", async () => {
   const host = await running();
   host.saver.journal.repair();

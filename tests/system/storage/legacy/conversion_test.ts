@@ -35,7 +35,9 @@ function write(value: string, key = "k") {
 }
 
 function converted(snapshot: Partial<StoredSnapshot>, vote: StoredEntry | null) {
-  const result = convert(file("A", {}, snapshot).state, vote, { read: () => null! }, { emptyMachine });
+  const result = convert(file("A", {}, snapshot).state, vote, { read: () => null!, readJournal: () => null! }, {
+    emptyMachine,
+  });
   return { ...result, rows: [...result.segments!()].flatMap(({ page }) => page.rows) };
 }
 

@@ -6,7 +6,8 @@ import type { Survivor } from "../../../../src/system/storage/recovery.ts";
 
 /** Returns a state that has all its rows in its snapshot, with its vote applied as `recover` does. */
 export function settled(state: NodeState): Survivor {
-  const files = { read: () => assert.fail("the state has no segments") };
+  const read = () => assert.fail("the state has no log");
+  const files = { read, readJournal: read };
   const { log: _, segments, snapshot: { digest: __, ...snapshot }, ...rest } = convert(
     state,
     state.acceptor.acceptedValue,
