@@ -260,7 +260,11 @@ Deno.test("the chain checker detects a rollback below an instance that the node 
   decide(agreement, ["A", "B"], 1, 1, "A", "y");
   assertEquals(chain.announced(witness("A", "x", "y"), chosen("x", "y")), null);
   assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "unreported progress may be lost");
-  chain.sent("A", { type: "sync", instanceNumber: 2 });
+  const position = { type: "position", instanceNumber: 2, voter: "a0", hasAccepted: false } as const;
+  chain.sent("B", { type: "position_request", poll: 7, forRead: true });
+  chain.sent("A", { ...position, poll: 7 });
+  assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "so may what only a read was told");
+  chain.sent("A", { ...position, poll: 8 });
   assertViolation(chain.announced(witness("A", "x"), caughtUp(1)), "chain", "has spoken of instance 2 and is at 1");
   chain.lost("A");
   assertEquals(chain.announced(witness("A", "x"), caughtUp(1)), null, "a disk loss resets the node's progress");
