@@ -335,8 +335,9 @@ export class PendingUpdates {
     let weight = 0;
     const selected = this.#hasSuccessors ? new Set<string>() : null;
     for (const { update, bytes } of selected === null ? this.#updates.values() : this.#behindPredecessors()) {
-      if (this.mayPropose?.(update, bytes) === false || this.holds?.(update)) continue;
-      if (bytes > maxUpdateBytes || forecast?.awaitsRelease(update, this.#updates)) continue;
+      // The size comes first: asking flow control starts a transfer, and those must not outrun the entries.
+      if (bytes > maxUpdateBytes || this.mayPropose?.(update, bytes) === false) continue;
+      if (this.holds?.(update) || forecast?.awaitsRelease(update, this.#updates)) continue;
       const after = selected === null ? undefined : predecessorOf(update);
       if (after !== undefined && this.has(after) && !selected!.has(after.session[1])) continue;
       // One more for the comma.
