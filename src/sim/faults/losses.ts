@@ -104,7 +104,8 @@ export function isConnected(world: World, a: string, b: string): boolean {
 /** Returns the largest quorum that one voter reaches in both directions, or `null`. */
 export function connectedMajority(world: World): ReadonlySet<string> | null {
   const names = [...world.hosts.keys()];
-  const groups = names.filter((hub) => isSettled(world.hosts.get(hub)!, world))
+  // The checkpoint of a removed node may still list it as a member.
+  const groups = names.filter((hub) => !world.hosts.get(hub)!.retired && isSettled(world.hosts.get(hub)!, world))
     .map((hub) => new Set(names.filter((name) => isConnected(world, hub, name))))
     .sort((a, b) => b.size - a.size);
   return groups.find((group) => hasHealthyQuorum(world, ({ name }) => !group.has(name))) ?? null;
