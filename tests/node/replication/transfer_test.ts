@@ -62,6 +62,9 @@ const keysOf = (cluster: VirtualCluster, name: string) => cluster.node(name).rep
 
 Deno.test("a node that was briefly absent fetches only the changes, also from peers that have restarted", () => {
   const cluster = filled();
+  // A node saves a decision with its next vote. The last large transaction will not fit in the history.
+  write(cluster, "first");
+  cluster.run(100);
   cluster.crash("C");
   for (let index = 0; index < 12; index++) write(cluster, index % 3 ? VALUE : null, { key: `k${index}` });
   cluster.run(100);

@@ -160,8 +160,8 @@ systemTest("a long list comes from the node's own store only if that is recent, 
   const store = new Store();
   store.write("s/a", "own", 1);
   store.write(RESTORES_KEY, "[]", 1);
-  const read = async (instanceNumber: number, stateChecksums: object = {}) => {
-    const node = { instanceNumber, state: { clusterId: "id", store }, replication: { stateChecksums } };
+  const read = async (instanceNumber: number, stateChecksums: object = {}, out: object = {}) => {
+    const node = { instanceNumber, out, state: { clusterId: "id", store }, replication: { stateChecksums } };
     const found = await readSnapshot({ client: { kv }, node } as never, { key: "", keysOnly: false, local: false });
     assert(found.outcome === "value");
     store.write("s/a", "later", 2);
@@ -170,6 +170,7 @@ systemTest("a long list comes from the node's own store only if that is recent, 
   assertEquals(await read(1000), ["own"]);
   assertEquals(await read(0), ["cluster"]);
   assertEquals(await read(1000, { outvotedAt: 5 }), ["cluster"]);
+  assertEquals(await read(1000, {}, { hasVoted: true }), ["cluster"]);
   store.write(RESTORES_KEY, '[["s/","restore"]]', 3);
   assertEquals(await read(1000), ["cluster"]);
 });

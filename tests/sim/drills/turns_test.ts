@@ -19,7 +19,7 @@ function runDrill(Machine: new () => Replicable, nodeClass: NodeClass, changes: 
   const { sample, check } = definitionOf(new Machine());
   const cluster = { nodeClass, nodes: 3, stormMs: 1, founded: true, bare: true, losesForGood: false };
   const subject = { ...cluster, createMachine: () => new Machine(), sample, check, ...changes };
-  const storm = new Storm({ seed: 0, forks: [] }, subject);
+  const storm = new Storm({ seed: 1, forks: [] }, subject);
   const { violation } = storm.run();
   const host = storm.world.hosts.get("A")!;
   assert(host[CALL_MS] !== null, `the storm has not reached the drill: ${violation?.message}`);
