@@ -93,7 +93,7 @@ export interface IndexFunction {
    * item as the build's conversions will leave it, and throws what the machine's code throws.
    */
   open(keys: Pick<Keys, "peek">): (key: string, text: string) => string | null;
-  /** Set for a check that is needed only until the data has the build's version, with no steps left. */
+  /** Set for a check that is needed only until the build has taken over. Its migration then checks each item. */
   readonly isForMigration?: boolean;
   /** Present if the index is unique. Splits an entry into the start that no other may have, and its item. */
   readonly splitUnique?: (entry: string) => readonly [indexKey: string, id: string];

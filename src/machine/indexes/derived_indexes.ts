@@ -110,7 +110,7 @@ export class DerivedIndexes implements IndexSource {
     if (steps === null) this.#tasks = [];
     else if (!isProgress) this.#tasks = this.#create(contents);
     else for (const old of seen.conversions) this.#markPassed(old, conversions.find(({ id }) => id === old.id));
-    if (data.isEmpty || (steps?.length === 0 && data.version === this.program.model.version)) {
+    if (data.isEmpty || (data.version === this.program.model.version && (data.isOwn || steps?.length === 0))) {
       this.#tasks = this.#tasks.filter(({ definition }) => !definition.isForMigration);
     }
     this.#all = this.#tasks.filter(({ isCheck }) => !isCheck);

@@ -94,6 +94,20 @@ Deno.test("a conversion that forgets a field of the last item stops the deploy, 
   assertEquals(cluster.node("A").state.indexes!.tasks.filter(({ definition }) => definition.isForMigration), []);
 });
 
+Deno.test("a migration that halts on an item no longer has the replicas check what it converts", () => {
+  const cluster = new DeployCluster(shopWith("first"));
+  for (let id = 0; id < 12; id++) cluster.do(JSON.stringify(["order", { id }]));
+  const convert = (order: { id: number }) => {
+    if (order.id === 11) throw new Error("not this one");
+    return { ...order, isPaid: false };
+  };
+  cluster.deploy(shopWith("halting", { version: { data: each("orders", convert), calls: {} } }));
+  assertEquals([cluster.stored("orders")[0], cluster.data.layout.steps.length], [{ id: 0, isPaid: false }, 1]);
+  for (const { state } of cluster.nodes) {
+    assertEquals(state.indexes!.tasks.filter(({ definition }) => definition.isForMigration), []);
+  }
+});
+
 const inCents = (calls: MachineVersion["calls"]) => ({
   version: { data: each("prices", (euros: number) => 100 * euros), calls },
 });
