@@ -3,27 +3,32 @@ import type { Operation, Output } from "./operations.ts";
 import { jsonBytes } from "./limits.ts";
 import type { KeyLease } from "./steps.ts";
 
-const NOT_PRINTABLE_ASCII = /[^ -~]/;
-/** Matches the same characters, and the two others that JSON escapes. */
+/** Matches any character that does not take exactly one byte in JSON. */
 const NOT_LITERAL = /[^ !#-[\]-~]/;
 /** Up to this length, counting the escapes of a text is faster than serializing it. */
 const MAX_COUNTED_TEXT = 500;
-const UNITS = { space: 0x20, quote: 0x22, backslash: 0x5c, tilde: 0x7e };
+const MAX_ASCII = 0x7f;
+/** The JSON size of each ASCII character. Unlike comparisons, a table causes no mispredicted branch at each quote. */
+const ASCII_BYTES = Uint8Array.from({ length: MAX_ASCII + 1 }, (_, unit) => jsonBytes(String.fromCharCode(unit)) - 2);
 
-export function isShortAscii(text: string): boolean {
-  return text.length <= MAX_COUNTED_TEXT && !NOT_PRINTABLE_ASCII.test(text);
+/** The last long text, because several limits measure the same update or value in a row. */
+let lastLong = { text: "", bytes: 2 };
+
+function textBytes(text: string): number {
+  if (text.length <= MAX_COUNTED_TEXT) return NOT_LITERAL.test(text) ? countBytes(text) : text.length + 2;
+  if (text !== lastLong.text) lastLong = { text, bytes: NOT_LITERAL.test(text) ? jsonBytes(text) : text.length + 2 };
+  return lastLong.bytes;
 }
 
-function measureText(text: string): number {
-  let bytes = text.length + 2;
-  if (!NOT_LITERAL.test(text)) return bytes;
-  if (text.length > MAX_COUNTED_TEXT) return jsonBytes(text);
+function countBytes(text: string): number {
+  let bytes = 2;
+  let allUnits = 0;
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);
-    if (unit < UNITS.space || unit > UNITS.tilde) return jsonBytes(text);
-    if (unit === UNITS.quote || unit === UNITS.backslash) bytes++;
+    allUnits |= unit;
+    bytes += ASCII_BYTES[unit & MAX_ASCII]!;
   }
-  return bytes;
+  return allUnits > MAX_ASCII ? jsonBytes(text) : bytes;
 }
 
 /** Returns the JSON size of a value, with fast paths for ASCII strings, integers and arrays. */
@@ -33,21 +38,6 @@ export function valueBytes(value: unknown): number {
   // V8 does not inline a recursive call.
   for (let index = 0; index < value.length; index++) bytes += scalarBytes(value[index]);
   return bytes;
-}
-
-/** Texts up to this length are not cached, because measuring them again is faster. */
-const SHORT_TEXT = 64;
-
-/** Caches the last result, because a write measures its value twice: for the quota and for the history. */
-const lastMeasured = { text: "", bytes: 2 };
-
-function textBytes(text: string): number {
-  const isLong = text.length > SHORT_TEXT;
-  if (isLong && text === lastMeasured.text) return lastMeasured.bytes;
-  const bytes = measureText(text);
-  if (!isLong) return bytes;
-  lastMeasured.text = text;
-  return lastMeasured.bytes = bytes;
 }
 
 export function scalarBytes(value: unknown): number {
