@@ -109,7 +109,7 @@ systemTest("a state file whose slots are several saves apart counts as damaged o
   const bytes = Deno.readFileSync(host.file);
   let reads = 0;
   const readWith = (readFileSync: () => Uint8Array<ArrayBuffer>) =>
-    readStoredFile(host.file, OWNER, { ...REAL_HOST, files: { ...REAL_HOST.files, readFileSync } })?.state;
+    readStoredFile(host.file, OWNER, { ...REAL_HOST, files: { ...Deno, readFileSync } })?.state;
   /** A node of 0.9 has saved some more times before the second half of its file was read. */
   const readDuringSaves = () => {
     const file = bytes.slice();

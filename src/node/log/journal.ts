@@ -29,9 +29,12 @@ type Done = (error: Error | null) => void;
 /** A write of a record or of the state file. `done` belongs to the save that it completes. */
 interface Step {
   readonly isReady?: () => boolean;
-  readonly run: (finished: () => void) => void;
+  readonly run: (finished: Done) => void;
   readonly done?: Done;
 }
+
+/** A save went to a journal that a restart would not find. The next save needs no journal, and waits for a checkpoint. */
+export class JournalLost extends Error {}
 
 export class Journal implements Store {
   #directory: string | null = null;
@@ -193,8 +196,9 @@ export class Journal implements Store {
       const text = encodeRecord(state, progress(), last.acceptor.acceptedValue, next);
       const append: Step["run"] = (written) =>
         files.append(text, (bytes) => {
-          backlog.journalBytes += bytes;
-          written();
+          if (bytes === null) this.#last = null;
+          else backlog.journalBytes += bytes;
+          written(bytes === null ? new JournalLost("The journal was deleted or moved") : null);
         });
       if (source !== undefined) this.#names.push(...source.names);
       if (next === undefined) append(finished);
@@ -209,27 +213,27 @@ export class Journal implements Store {
     this.#withoutJournal = null;
     this.#steps.push({
       run: (finished) =>
-        this.#startJournal(journal, (written) => this.files.replaceStateFile(state, written), finished),
+        this.#startJournal(journal, (written) => this.files.replaceStateFile(state, () => written(null)), finished),
     });
   }
 
   /** Creates a journal, and continues in it once `link` has saved its name. */
-  #startJournal(journal: JournalId, link: Step["run"], finished: () => void): void {
+  #startJournal(journal: JournalId, link: Step["run"], finished: Done): void {
     this.files.createJournal(this.directory, journal);
     this.#names.push(journalName(journal));
-    link(() => {
-      this.files.openJournal(this.directory, journal, START);
-      finished();
+    link((error) => {
+      if (error === null) this.files.openJournal(this.directory, journal, START);
+      finished(error);
     });
   }
 
-  #install({ state, source, historyFrom }: Checkpoint, finished: () => void): void {
+  #install({ state, source, historyFrom }: Checkpoint, finished: Done): void {
     const { directory } = this;
     const isObsolete = (name: string): boolean => generationOf(name) < source.generation;
     const obsolete = this.#names.filter(isObsolete);
     this.#names = [...this.#names.filter((name) => !isObsolete(name)), ...source.names];
     const log = { directory, ...source.series, historyFrom, journal: idOf(source) };
-    this.replaceAndDelete({ ...state, log }, obsolete, finished);
+    this.replaceAndDelete({ ...state, log }, obsolete, () => finished(null));
   }
 
   protected replaceAndDelete(state: NodeState, obsolete: readonly string[], finished: () => void): void {
@@ -248,10 +252,10 @@ export class Journal implements Store {
     if (this.#isBusy || this.#isStopped || this.#steps.length === 0 || this.#steps[0]!.isReady?.() === false) return;
     const { run, done } = this.#steps[0]!;
     this.#isBusy = true;
-    run(() => {
+    run((error) => {
       this.#steps.shift();
       this.#isBusy = false;
-      done?.(null);
+      done?.(error);
       this.#advance();
     });
   }

@@ -1,4 +1,4 @@
-import { Journal, type LoggedNode } from "../../node/log/journal.ts";
+import { Journal, JournalLost, type LoggedNode } from "../../node/log/journal.ts";
 import { type NodeState, type Owner, sameState } from "../../node/node_state.ts";
 import { asError } from "../../system/platform/errors.ts";
 import { LogStore } from "../../system/storage/log_store.ts";
@@ -65,7 +65,7 @@ export class StateSaver {
   save(state: NodeState, done: (error: Error | null) => void): void {
     if (this.#original !== null && addsNothing(state, this.#original)) return done(null);
     this.#original = null;
-    this.journal.save(state, done);
+    this.journal.save(state, (error) => error instanceof JournalLost ? this.save(this.node.save(), done) : done(error));
   }
 
   /** A save may be in progress and may delete many segments, so this reports one change after it has returned. */
@@ -94,8 +94,8 @@ export class StateSaver {
    * Throws a `StateError` if the state file or its directory is gone.
    */
   maintain(): void {
-    const path = this.store.looksIntact() ? this.files.findDamage() : this.store.path;
-    if (path !== null) this.#repair(path);
+    if (this.store.looksIntact()) this.files.check();
+    else this.#repair(this.store.path);
     if (this.journal.isCheckpointDue) this.save(this.node.save(), (error) => error && this.#fail(error));
   }
 

@@ -22,6 +22,11 @@ export interface FileSystem {
   renameSync(from: string, to: string): void;
   /** Throws a `NotFound` error if there is no such file. */
   statSync(path: string): unknown;
+  /**
+   * Uses `access`, and returns `false` on any error. After a `stat`, Linux gives the file's next write a precise
+   * timestamp, which makes its sync half as slow again.
+   */
+  existsSync?(path: string): boolean;
   chownSync?(path: string, uid: number, gid: number | null): void;
   readDirSync?(path: string): Iterable<{ readonly name: string }>;
   /** Without the following, background work uses the blocking calls. */

@@ -17,6 +17,7 @@ export const files: FileSystem = {
   removeSync: (path) => fs.lstatSync(path).isDirectory() ? fs.rmdirSync(path) : fs.unlinkSync(path),
   renameSync: fs.renameSync,
   statSync: fs.statSync,
+  existsSync: fs.existsSync,
   chownSync: (path, uid, gid) => fs.chownSync(path, uid, gid ?? -1),
   readDirSync: (path) => fs.readdirSync(path, { withFileTypes: true }),
   readFile: (path) => inFileThread("readFile", path),

@@ -1,4 +1,5 @@
 // The part of the platform that only a node needs. It is separate, so that the client's bundle does not contain it.
+import { existsSync } from "node:fs";
 import { ignoreErrors } from "./errors.ts";
 import { streamOf } from "./deno_streams.ts";
 import type { ServerPlatform } from "./runtime.ts";
@@ -7,7 +8,7 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
   ? {
     runtime: "deno",
     refusal: null,
-    files: Deno,
+    files: Object.assign(Object.create(Deno), { existsSync }),
     makeTempDirSync: (prefix) => Deno.makeTempDirSync({ prefix }),
     makeTempFileSync: (prefix) => Deno.makeTempFileSync({ prefix }),
     listenTcp({ hostname, port }, tcpBacklog) {

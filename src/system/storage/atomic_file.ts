@@ -51,7 +51,7 @@ export function cleanUp(...steps: readonly (() => void)[]): void {
 
 /** Returns whether the path exists. Throws a `StateError` if that cannot be determined. */
 export function exists({ files }: Machine, path: string): boolean {
-  return step("access", path, () => absentAsNull(() => files.statSync(path))) !== null;
+  return files.existsSync?.(path) || step("access", path, () => absentAsNull(() => files.statSync(path))) !== null;
 }
 
 /** Runs a call; returns `null` if the file does not exist. */

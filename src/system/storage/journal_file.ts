@@ -5,7 +5,17 @@ import { BLANK, isBlank, JournalScan } from "../../node/log/journal_scan.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import { Scratch } from "../platform/bytes.ts";
 import { FROM_END } from "../platform/file_system.ts";
-import { cleanUp, type Machine, type OpenedFile, openFile, readAt, reading, step, writeAt } from "./atomic_file.ts";
+import {
+  cleanUp,
+  exists,
+  type Machine,
+  type OpenedFile,
+  openFile,
+  readAt,
+  reading,
+  step,
+  writeAt,
+} from "./atomic_file.ts";
 import { bufferedReader, CODEC } from "./codec.ts";
 import { isDiskFull } from "./disk_space.ts";
 
@@ -59,13 +69,14 @@ export class JournalFile {
     }
   }
 
-  /** Returns the size of the record, once it is durable. Throws a `StateError`. */
-  append(text: string): number {
+  /** Returns the size of the record, once it is durable; `null` if the file was deleted or moved. Throws a `StateError`. */
+  append(text: string): number | null {
     const bytes = encodeFrame(text, CODEC, { save: this.#records, copies: this.copies, allocate: this.#allocate });
     const needed = this.#offset + bytes.length + BLOCK_BYTES;
     if (needed > this.#size) this.#grow(needed, bytes.length);
     this.#write(this.#offset, bytes);
     this.#sync();
+    if (!exists(this.machine, this.path)) return null;
     this.#lastOffset = this.#offset;
     this.#offset += bytes.length;
     this.#records++;

@@ -24,16 +24,16 @@ import { encodeSegment, LogDirectories, logDirectory, MissingDirectory } from ".
 import { damageError, type StateStore } from "./state_store.ts";
 import type { LogFiles } from "../../node/log/log_files.ts";
 
-/** Each call of `findDamage` looks for this many segments. */
+/** Each call of `check` looks for this many segments. */
 const FILES_PER_CHECK = 32;
-/** One segment is read in this many calls of `findDamage`. */
+/** One segment is read in this many calls of `check`. */
 const CHECKS_PER_SCRUB = 4;
 
 /** The files of a node that holds its lock. Keep that until `close` has resolved. */
 export class LogStore extends LogDirectories implements LogFiles {
   /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
-  /** Called if the journal that a start has read has a damaged copy of a record. */
+  /** Called with a file that is damaged or missing, and that the next checkpoint must replace. */
   foundDamage: (path: string) => void = () => {};
   /** Called when a segment is durable, with the function that continues. */
   resume: (run: () => void) => void = (run) => run();
@@ -88,8 +88,11 @@ export class LogStore extends LogDirectories implements LogFiles {
     if (end.isDegraded) this.foundDamage(this.#journal.path);
   }
 
-  append(text: string, done: (bytes: number) => void): void {
-    done(this.#withDiskReserve(() => this.#journal!.append(text)));
+  append(text: string, done: (bytes: number | null) => void): void {
+    const journal = this.#journal!;
+    const bytes = this.#withDiskReserve(() => journal.append(text));
+    if (bytes === null) this.#reportDamage(journal.path);
+    done(bytes);
   }
 
   replaceStateFile(state: NodeState, done: () => void): void {
@@ -119,15 +122,16 @@ export class LogStore extends LogDirectories implements LogFiles {
     if (names.length === 0) cleanUp(() => this.machine.files.removeSync(path));
   }
 
-  /**
-   * Checks a bounded part of the files, and returns the path of one that is damaged or missing. Call it regularly.
-   * Throws a `StateError` if their directory is gone.
-   */
-  findDamage(): string | null {
+  /** Checks a bounded part of the files. Call it regularly. Throws a `StateError` if their directory is gone. */
+  check(): void {
     const path = this.#findDamage();
-    const damage = path === null ? null : this.missing(path);
+    if (path !== null) this.#reportDamage(path);
+  }
+
+  #reportDamage(path: string): void {
+    const damage = this.missing(path);
     if (damage instanceof MissingDirectory) throw damageError(this.statePath, damage.message);
-    return path;
+    this.foundDamage(path);
   }
 
   #findDamage(): string | null {

@@ -7,7 +7,7 @@ import { logDirectory } from "../../../src/system/storage/log_directory.ts";
 import { LogStore } from "../../../src/system/storage/log_store.ts";
 import { StateStore } from "../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
-import { assert, assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { randomFrom } from "../../sim/checkers/histories.ts";
 import { entryOf } from "../../support/operations.ts";
@@ -221,6 +221,35 @@ Deno.test("a running node reports any damaged or deleted file, and writes its fi
       assertEquals(reloaded(host), host.text);
     }
   }
+});
+
+Deno.test("a save into a journal that was deleted or moved waits for a checkpoint", async () => {
+  const path = "state/A.a0.log/1-journal.json";
+  const faults: ((disk: CrashDisk) => void)[] = [
+    (disk) => disk.removeSync(path),
+    (disk) => disk.renameSync(path, "moved"),
+  ];
+  for (const fault of faults) {
+    for (const beginsCheckpoint of [false, true]) {
+      const host = await running();
+      fault(host.disk);
+      if (beginsCheckpoint) host.saver.journal.repair();
+      host.vote();
+      const onDisk = await new Promise<CrashDisk>((resolve, reject) =>
+        host.saver.save(host.save(), (error) => error ? reject(error) : resolve(host.disk.afterPowerCut(0)))
+      );
+      assertEquals(new LoggedHost(onDisk).load(), host.text);
+      assertStringIncludes(host.warnings.join(), `${path} is damaged`);
+      await host.votes(2);
+      assertEquals(reloaded(host), host.text);
+    }
+  }
+});
+
+Deno.test("no save succeeds once the log's directory is gone", async () => {
+  const host = await running();
+  for (const path of [...logFilesOf(host.disk), "state/A.a0.log"]) host.disk.removeSync(path);
+  await assertRejects(() => host.votes(1), StateError, "state/A.a0.log, which is missing");
 });
 
 Deno.test("a missing file is named at a start, and a missing directory also stops a running node", async () => {

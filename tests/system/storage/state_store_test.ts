@@ -111,7 +111,7 @@ systemTest("close releases the lock even if a starting child process shares the 
     return file;
   };
   try {
-    StateStore.open(`${directory}/A.json`, { ...REAL_HOST, files: { ...REAL_HOST.files, openSync } }).close();
+    StateStore.open(`${directory}/A.json`, { ...REAL_HOST, files: { ...Deno, openSync } }).close();
     StateStore.open(`${directory}/A.json`).close();
     assertEquals(locks.length, 1);
   } finally {
