@@ -333,7 +333,7 @@ export class ReplicatedValue extends BaseChain<Entry, Snapshot> {
     if (this.instanceNumber === instanceNumber + 1) this.execution.applied(this.replication.results);
     else this.execution.skipped();
     // The entry that sets the cluster ID also fills the member list.
-    if (members.save() !== membersBefore) this.membership.review();
+    if (members.save() !== membersBefore || entry.version !== undefined) this.membership.review();
   }
 
   /** An entry may skip instances. */

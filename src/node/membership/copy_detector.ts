@@ -37,6 +37,8 @@ interface Sightings {
  */
 export class CopyDetector {
   #start = 0;
+  /** Whether this process has yet to take its start number. */
+  #needsStart = false;
   /** The move that this node may vote for itself. */
   #ownMove: NodeState["move"];
   /** Until when the original may still show up; `null` while this node is at its listed address. */
@@ -63,15 +65,19 @@ export class CopyDetector {
     this.#ownMove = move;
   }
 
-  /**
-   * Takes the next start number. Its random fraction orders two starts from the same file. The file of the previous
-   * release keeps its number, because saving a new one would convert it.
-   */
   start(): void {
-    const { env, options, state } = this.node;
-    if (this.#isEnabled && options.recalls && !state.awaitsUpgrade) {
-      this.#start = Math.floor(this.#start) + 1 + env.random();
-    }
+    this.#needsStart = this.#isEnabled && this.node.options.recalls === true;
+    this.#takeStartNumber();
+  }
+
+  /**
+   * The random fraction orders two starts from the same file. Saving the number would convert a file of the previous
+   * release, so such a node takes it when the cluster has chosen the upgrade, and it can no longer go back anyway.
+   */
+  #takeStartNumber(): void {
+    if (!this.#needsStart || this.node.state.awaitsUpgrade) return;
+    this.#needsStart = false;
+    this.#start = Math.floor(this.#start) + 1 + this.node.env.random();
   }
 
   /** Whether this storage ID is listed at another address, and must not vote before that changes. */
@@ -94,8 +100,9 @@ export class CopyDetector {
     return Math.max(this.#graceUntilMs ?? Infinity, this.#originalUntilMs);
   }
 
-  /** Begins or ends the wait. Call it when the member list may have changed. */
+  /** Begins or ends the wait. Call it when the member list or the protocol version may have changed. */
   review(): void {
+    this.#takeStartNumber();
     const { env, out, peers, settings: { foundingMs } } = this.node;
     if (this.#otherAddress === null) {
       this.#ownMove = undefined;

@@ -90,7 +90,7 @@ export class Membership {
     this.heartbeats.greet();
   }
 
-  /** Call this when the members or the cluster ID may have changed. */
+  /** Call this when the members, the cluster ID or the protocol version may have changed. */
   review(): void {
     this.quorumCheck.review();
     this.voter.review();

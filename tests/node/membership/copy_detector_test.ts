@@ -1,5 +1,6 @@
 // State files that start at another address, or twice.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import { PROTOCOL_VERSION } from "../../../src/store/protocol_version.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
@@ -61,6 +62,31 @@ Deno.test("copies of all disks do not vote while the originals are reachable (M1
       20_000,
     ),
   );
+});
+
+Deno.test("a node of the previous release keeps its start number only until the upgrade is chosen (M16)", () => {
+  for (const nodeClass of CLASSES) {
+    const cluster = running(nodeClass);
+    const names = ["A", "B", "C"];
+    for (const name of names) cluster.crash(name);
+    for (const name of names) {
+      const saved = JSON.parse(cluster.disks.get(name)!);
+      const acceptor = { ...saved.acceptor, acceptedId: null, acceptedValue: null };
+      const snapshot = { ...saved.snapshot, version: PROTOCOL_VERSION - 1 };
+      cluster.disks.set(name, JSON.stringify({ ...saved, acceptor, snapshot, start: 5.5 }));
+    }
+    const savedStart = (name: string) => Math.floor(JSON.parse(cluster.disks.get(name)!).start);
+    cluster.start("A");
+    cluster.run(3000);
+    assertEquals(savedStart("A"), 5);
+    cluster.start("B");
+    cluster.run(20_000);
+    write(cluster, "2");
+    // This one learns of the upgrade from a snapshot.
+    cluster.start("C");
+    cluster.run(20_000);
+    assertEquals(names.map(savedStart), [6, 6, 6]);
+  }
 });
 
 Deno.test("of two processes with one state file and one address, only one keeps the storage ID (M16)", () => {
