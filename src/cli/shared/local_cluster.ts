@@ -81,7 +81,7 @@ export class LocalCluster implements AsyncDisposable {
   deleteState(name: string): void {
     const path = statePath(this.directory, this.cluster, name);
     absentAsNull(() => Deno.removeSync(path));
-    for (const log of new LogDirectories(path).otherDirectories("")) Deno.removeSync(log, { recursive: true });
+    for (const log of new LogDirectories(path).otherDirectories()) Deno.removeSync(log, { recursive: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -179,11 +179,13 @@ export class Bootstrap {
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     const start = `node ${name} has no state, and waits`;
     if (this.#replacesDamage) {
-      const next = "start the other members; if no majority has an intact state, run `paxos recover` on one that has";
+      const next =
+        "start the other members; if no majority has an intact state, run `paxos recover` on one that has; " +
+        "to start afresh instead, delete the state directories of all nodes";
       return diagnostic(
         "waiting",
         name,
-        `node ${name} had a damaged state, and waits to be readmitted${missing}`,
+        `node ${name} had a damaged or missing state file, and waits to be readmitted${missing}`,
         next,
       );
     }

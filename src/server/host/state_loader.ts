@@ -3,15 +3,16 @@ import { readJournals } from "../../node/log/replay.ts";
 import { type NodeState, type Owner, StateDamage } from "../../node/node_state.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { dirname } from "../../system/platform/paths.ts";
+import { quoted } from "../../system/platform/shell.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
-import { removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
+import { exists, readAllBlocks, removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
 import { MissingDirectory } from "../../system/storage/log_directory.ts";
 import { largeStoreOf, startError } from "../../system/storage/saved_state.ts";
-import { copyAside } from "../../system/storage/state_store.ts";
+import { copyAside, decodeStateFile } from "../../system/storage/state_store.ts";
 import type { NodeLog } from "./log.ts";
 import type { StateSaver } from "./state_saver.ts";
 import { MIN_MEMBERS_TO_HEAL } from "../../node/log/checkpoints.ts";
-import { StateError } from "../../system/platform/errors.ts";
+import { ignoreErrors, StateError } from "../../system/platform/errors.ts";
 
 export interface LoadOptions {
   readonly node: ReplicatedValue;
@@ -28,7 +29,7 @@ export async function loadSavedState(options: LoadOptions): Promise<NodeState | 
   const { saver, saver: { store, owner }, log, readCheckpoint, joins } = options;
   let checkpoint: NodeState | null = null;
   try {
-    if ((checkpoint = readCheckpoint()) === null) return null;
+    if ((checkpoint = readCheckpoint()) === null) return replaceMissingFile(options);
     const large = largeStoreOf(checkpoint.snapshot);
     if (large !== null) {
       log.event({ kind: "notice", text: `node ${owner.name} loads ${large}, and then opens its port` });
@@ -44,7 +45,7 @@ export async function loadSavedState(options: LoadOptions): Promise<NodeState | 
     if (!(error instanceof StateDamage)) throw error;
     if (error.kind !== "damaged" || error instanceof MissingDirectory) throw startError(error, owner, store.path);
     const members = checkpoint?.snapshot.members.members ?? options.node.voters;
-    if (members.length >= MIN_MEMBERS_TO_HEAL) return heal(error, options);
+    if (members.length >= MIN_MEMBERS_TO_HEAL) return heal(error, checkpoint, options);
     throw new StateError(
       `The state file ${store.path} is damaged: ${error.message}. No quorum of other members can readmit this node. ` +
         `Recover the cluster from another member's state or from a backup: paxos recover ${owner.name} --from FILE.`,
@@ -56,17 +57,45 @@ function wasRemoved({ wasMember, snapshot: { members } }: NodeState, { name }: O
   return wasMember && members.members.every((member) => member.name !== name);
 }
 
-/**
- * Damage may hide a vote, so the node starts under a new storage ID, and is readmitted as after a lost disk (S6). Its
- * new file says so, or nodes that are all damaged could create an empty cluster.
- */
-function heal(damage: StateDamage, { node, saver: { store, owner }, log }: LoadOptions): NodeState {
+/** A log without its state file shows that the node has had a cluster, which an empty one must not replace. */
+function replaceMissingFile({ node, saver, saver: { store, owner } }: LoadOptions): NodeState | null {
+  const directories = saver.files.usedDirectories();
+  if (directories.length === 0) return null;
+  if (node.voters.length > 1) return saveEmptyState(node, saver);
+  throw new StateError(
+    `The state file ${store.path} is missing, but node ${owner.name} has data in ${directories.join(" and ")}, and ` +
+      "would start an empty cluster. Put the file back, or list the other members in the configuration, or recover " +
+      `from a backup: paxos recover ${owner.name} --from FILE. ` +
+      `To discard the data instead, run rm -r ${directories.map((path) => quoted(path)).join(" ")}`,
+  );
+}
+
+/** Damage may hide a vote, so the node starts under a new storage ID, and is readmitted as after a lost disk (S6). */
+function heal(damage: StateDamage, checkpoint: NodeState | null, options: LoadOptions): NodeState {
+  const { node, saver, saver: { store, owner }, log } = options;
+  // Until the node has its data again, the files of the previous healing may be the last that have it.
+  if (checkpoint?.instanceNumber !== 0) removeDamagedCopies(saver, checkpoint?.log?.directory);
   const kept = copyAside(store, "damaged");
-  const empty = node.save();
-  const state = { ...empty, snapshot: node.state.save(), bootstrap: { ...empty.bootstrap!, replacesDamage: true } };
-  store.saveState(state, owner);
+  const state = saveEmptyState(node, saver);
   const text = `the state file ${store.path} is damaged: ${damage.message}. Node ${owner.name} has kept it as ` +
     `${kept}, and gets the data from the other members, which readmit it. Check its disk`;
   log.event({ kind: "trouble", text });
+  return state;
+}
+
+/** Deletes what earlier healings have kept. `inUse` is the log directory of the present state file. */
+function removeDamagedCopies({ store: { path, machine }, files }: StateSaver, inUse: string | undefined): void {
+  for (let count = 1, copy; exists(machine, copy = `${path}.damaged-${count}`); count++) {
+    const directory = ignoreErrors(() => JSON.parse(decodeStateFile(readAllBlocks(machine, copy)!)!).log.directory);
+    if (typeof directory === "string" && directory !== inUse) files.keepOnly(directory, []);
+    removeIfExists(machine, copy);
+  }
+}
+
+/** The new file says that it replaces another, or nodes that have all lost theirs could create an empty cluster. */
+function saveEmptyState(node: ReplicatedValue, { store, owner }: StateSaver): NodeState {
+  const empty = node.save();
+  const state = { ...empty, snapshot: node.state.save(), bootstrap: { ...empty.bootstrap!, replacesDamage: true } };
+  store.saveState(state, owner);
   return state;
 }

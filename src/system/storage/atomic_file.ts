@@ -1,6 +1,7 @@
 // Atomic file replacement: a crash at any point leaves either the old content or the new.
+import { BLOCK_BYTES } from "../../node/log/frames.ts";
 import { ignoreErrors, isNamed, osCode, osReason, StateError, withDetail } from "../platform/errors.ts";
-import { type FileSystem, FROM_START, type OpenedFile, type OpenMode } from "../platform/file_system.ts";
+import { type FileSystem, FROM_END, FROM_START, type OpenedFile, type OpenMode } from "../platform/file_system.ts";
 import { dirname } from "../platform/paths.ts";
 
 export type { FileSystem, OpenedFile, OpenMode };
@@ -189,6 +190,36 @@ export function readAt(file: OpenedFile, offset: number, buffer: Uint8Array): Ui
   let length = 0;
   for (let count; length < buffer.length && (count = file.readSync(buffer.subarray(length)));) length += count;
   return buffer.subarray(0, length);
+}
+
+/**
+ * Like `readAt`, for files with checksums. A block that the disk cannot read is damage like any other, so it is
+ * returned as zeros, and the caller still finds a second copy in another block.
+ */
+export function readBlocks(file: OpenedFile, offset: number, buffer: Uint8Array): Uint8Array {
+  try {
+    return readAt(file, offset, buffer);
+  } catch (error) {
+    if (osCode(error) !== "EIO") throw error;
+  }
+  const bytes = buffer.subarray(0, Math.max(file.seekSync(0, FROM_END) - offset, 0));
+  const first = BLOCK_BYTES - offset % BLOCK_BYTES;
+  if (bytes.length <= first) return bytes.fill(0);
+  readBlocks(file, offset, bytes.subarray(0, first));
+  for (let at = first; at < bytes.length; at += BLOCK_BYTES) {
+    readBlocks(file, offset + at, bytes.subarray(at, at + BLOCK_BYTES));
+  }
+  return bytes;
+}
+
+/** Like `readIfExists`, with the rule of `readBlocks`. */
+export function readAllBlocks(machine: Machine, path: string): Uint8Array | null {
+  try {
+    return readIfExists(machine, path);
+  } catch (error) {
+    if (osCode((error as Error).cause) !== "EIO") throw error;
+    return reading(machine, path, (file) => readBlocks(file, 0, new Uint8Array(file.seekSync(0, FROM_END))));
+  }
 }
 
 export function writeAt(file: OpenedFile, offset: number, bytes: Uint8Array): void {

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { Codec, ReadBytes } from "../../node/log/frames.ts";
 import { Scratch } from "../platform/bytes.ts";
-import { type OpenedFile, readAt } from "./atomic_file.ts";
+import { type OpenedFile, readBlocks } from "./atomic_file.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -22,7 +22,7 @@ export function bufferedReader(file: OpenedFile, scratch: Scratch = new Scratch(
   let buffer: Uint8Array = new Uint8Array();
   return (offset, length) => {
     if (offset < start || offset + length > start + buffer.length) {
-      buffer = readAt(file, start = offset, scratch.take(Math.max(length, READ_AHEAD_BYTES)));
+      buffer = readBlocks(file, start = offset, scratch.take(Math.max(length, READ_AHEAD_BYTES)));
     }
     return buffer.subarray(offset - start, offset - start + length);
   };

@@ -11,7 +11,7 @@ import {
   type Machine,
   type OpenedFile,
   openFile,
-  readAt,
+  readBlocks,
   reading,
   step,
   writeAt,
@@ -57,7 +57,7 @@ export class JournalFile {
       const size = step("read", path, () => file.seekSync(0, FROM_END));
       const block = new Uint8Array(BLOCK_BYTES);
       for (this.#size = end.offset; this.#size + BLOCK_BYTES <= size; this.#size += BLOCK_BYTES) {
-        if (!isBlank(step("read", path, () => readAt(file, this.#size, block)))) {
+        if (!isBlank(step("read", path, () => readBlocks(file, this.#size, block)))) {
           this.#write(this.#size, block.fill(BLANK));
         }
       }

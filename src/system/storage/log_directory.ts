@@ -1,7 +1,7 @@
 // Finds and reads the segments and journals that a state file names. It needs no lock.
 import { type JournalId, journalName, type LogReader, type Position, type Segment } from "../../node/log/files.ts";
 import { encodeFrame, firstIntactCopy, type ReadBytes } from "../../node/log/frames.ts";
-import { JournalScan } from "../../node/log/journal_scan.ts";
+import { BLANK, JournalScan } from "../../node/log/journal_scan.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import { tryParse } from "../../common/json.ts";
 import { Scratch } from "../platform/bytes.ts";
@@ -69,13 +69,23 @@ export class LogDirectories implements LogReader {
     return this.#namesIn(logDirectory(this.statePath, directory)).filter((name) => LOG_FILE.test(name));
   }
 
-  /** Returns the log directories of this node's other state files. */
-  otherDirectories(own: string): string[] {
+  /** Returns the log directories of this node's other state files, or of all. */
+  otherDirectories(own = ""): string[] {
     const parent = dirname(this.statePath);
     const prefix = logDirectory(this.statePath, "").replace(/\.log$/, "");
     return this.#namesIn(parent).map((name) => join(parent, name)).filter((path) =>
       path.startsWith(prefix) && /^[^.]+\.log$/.test(path.slice(prefix.length)) &&
       path !== logDirectory(this.statePath, own)
+    );
+  }
+
+  /** Returns those that hold any save. A kill during a node's first start leaves one with only a blank journal. */
+  usedDirectories(): string[] {
+    const isUsed = (path: string): boolean => this.#reading(path, (read) => read(0, 1)[0] !== BLANK);
+    return this.otherDirectories().filter((directory) =>
+      this.#namesIn(directory).some((name) =>
+        LOG_FILE.test(name) && name.endsWith(".json") && isUsed(join(directory, name))
+      )
     );
   }
 

@@ -8,7 +8,7 @@ import {
   makeDirectory,
   type OpenedFile,
   openFile,
-  readIfExists,
+  readAllBlocks,
   removeIfExists,
   step,
   syncDirectory,
@@ -92,7 +92,7 @@ export class StateStore {
   /** Returns the content of the file; `null` if there is none. Throws a `StateError` if it cannot be read. */
   load(): Uint8Array | null {
     const { path, machine } = this;
-    const bytes = readIfExists(machine, path);
+    const bytes = readAllBlocks(machine, path);
     if (bytes === null) return null;
     // An earlier process may have crashed before a sync. Make its data durable first.
     syncFile(machine, path);
@@ -125,7 +125,7 @@ export class StateStore {
     const { path, machine } = this;
     const known = this.#known;
     if (known === null) return true;
-    const bytes = readIfExists(machine, path);
+    const bytes = readAllBlocks(machine, path);
     if (bytes === null) {
       throw new StateError(
         `The state file ${path} is gone: it was deleted, or its disk was unmounted. ` +
@@ -158,7 +158,7 @@ export function damageError(path: string, damage: string): StateError {
 export function adviceFor(path: string): string {
   const damaged = quoted(`${path}.damaged`);
   return `If other members have the data, move it away (mv -i ${quoted(path)} ${damaged}) and start the node again: ` +
-    `they readmit it. Otherwise use paxos recover with a backup, because a node without peers would start empty. ` +
+    `they readmit it. Otherwise use paxos recover with a backup. ` +
     `Its keys stay in a .log directory beside it, which paxos doctor then lists for deletion. ` +
     `Never put an older copy in its place.`;
 }
@@ -177,6 +177,6 @@ export function copyAside({ path, machine }: StateStore, why: Parameters<typeof 
   const copy = nameToSetAside(path, why, machine);
   // An interrupted attempt may have left it.
   removeIfExists(machine, temporaryPath(copy));
-  writeAtomically(machine, copy, step("read", path, () => machine.files.readFileSync(path)));
+  writeAtomically(machine, copy, readAllBlocks(machine, path)!);
   return copy;
 }

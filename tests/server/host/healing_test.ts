@@ -1,6 +1,9 @@
 // Real servers that start from damaged files.
 import { readJournals } from "../../../src/node/log/replay.ts";
 import { StateError } from "../../../src/system/platform/errors.ts";
+import { quoted } from "../../../src/system/platform/shell.ts";
+import type { Machine, OpenMode } from "../../../src/system/storage/atomic_file.ts";
+import { emptyJournal } from "../../../src/system/storage/journal_file.ts";
 import { LogDirectories, logDirectory } from "../../../src/system/storage/log_directory.ts";
 import { readState } from "../../../src/system/storage/saved_state.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
@@ -33,30 +36,105 @@ async function startWithValue(servers: Servers): Promise<void> {
 const warningsOf = ({ events }: Servers, node: string) =>
   events.flatMap(([name, event]) => name === node && event.kind === "trouble" ? [event.text] : []).join("\n");
 
-systemTest("a node with a damaged journal or state file keeps them, and heals under a new storage ID", async () => {
+systemTest(
+  "a node with a damaged journal or state file keeps only the latest, and heals under a new storage ID",
+  async () => {
+    await using servers = new Servers();
+    await startWithValue(servers);
+    const path = servers.stateFile("C");
+    const inJournal = () => damageValue(servers, "C", "precious");
+    const damages = [inJournal, inJournal, inJournal, () => Deno.writeFileSync(path, new Uint8Array(8192))];
+    for (const damage of damages) {
+      const { storageId } = servers.running.get("C")!.node.membership.voter;
+      await servers.stop("C");
+      const directory = logDirectory(path, readState(path)!.checkpoint.log!.directory);
+      damage();
+      const damaged = Deno.readFileSync(path);
+      const { node } = await servers.start("C");
+      await servers.until("C has a vote", () => node.hasVote);
+      assert(node.membership.voter.storageId !== storageId);
+      assertEquals(node.state.store.read("key"), "precious");
+      assertEquals(Deno.readFileSync(`${path}.damaged-1`), damaged);
+      assertStringIncludes(warningsOf(servers, "C"), `has kept it as ${path}.damaged-1`);
+      assertEquals(new LogDirectories(path).otherDirectories(node.membership.voter.storageId), [directory]);
+    }
+  },
+);
+
+/** Returns a host whose disk cannot read the first block of the files that match, as long as they are not replaced. */
+function hostWithBadBlocks(statePath: string, pattern: RegExp): Machine {
+  const paths = [
+    statePath,
+    ...new LogDirectories(statePath).otherDirectories().flatMap((directory) =>
+      [...Deno.readDirSync(directory)].map(({ name }) => `${directory}/${name}`)
+    ),
+  ];
+  // The links keep the inode numbers from being reused.
+  const bad = paths.filter((path) => pattern.test(path)).map((path) => {
+    Deno.linkSync(path, `${path}.bad`);
+    return Deno.statSync(path).ino;
+  });
+  assert(bad.length > 0);
+  const check = (path: string, offset: number) => {
+    if (offset >= 4096 || !bad.includes(Deno.statSync(path).ino)) return;
+    throw Object.assign(new Error("Input/output error (os error 5)"), { code: "EIO" });
+  };
+  const readFileSync = (path: string) => (check(path, 0), Deno.readFileSync(path));
+  const openSync = (path: string, mode?: OpenMode) => {
+    const file = Deno.openSync(path, mode);
+    const read = file.readSync.bind(file);
+    file.readSync = (buffer) => (check(path, file.seekSync(0, Deno.SeekMode.Current)), read(buffer));
+    return file;
+  };
+  return { files: { ...Deno, openSync, readFileSync }, os: Deno.build.os };
+}
+
+systemTest("a block that cannot be read is damage: a node heals from its peers", async () => {
   await using servers = new Servers();
   await startWithValue(servers);
-  const path = servers.stateFile("C");
-  const damages = [() => damageValue(servers, "C", "precious"), () => Deno.writeFileSync(path, new Uint8Array(8192))];
-  for (const [index, damage] of damages.entries()) {
-    const { storageId } = servers.running.get("C")!.node.membership.voter;
-    await servers.stop("C");
-    damage();
-    const damaged = Deno.readFileSync(path);
-    const { node } = await servers.start("C");
-    await servers.until("C has a vote", () => node.hasVote);
-    assert(node.membership.voter.storageId !== storageId);
-    assertEquals(node.state.store.read("key"), "precious");
-    assertEquals(Deno.readFileSync(`${path}.damaged-${index + 1}`), damaged);
-    assertStringIncludes(warningsOf(servers, "C"), `has kept it as ${path}.damaged-${index + 1}`);
-  }
+  await servers.stop("C");
+  const { node } = await servers.start("C", { machine: hostWithBadBlocks(servers.stateFile("C"), /\.log\//) });
+  await servers.until("C has a vote", () => node.hasVote);
+  assertEquals(node.state.store.read("key"), "precious");
+  assertStringIncludes(warningsOf(servers, "C"), "has kept it as");
 });
 
-systemTest("nodes that are all damaged create no empty cluster, even after a restart or on request", async () => {
+systemTest("a block that cannot be read is damage: a lone node uses the second copy of each file", async () => {
+  await using servers = new Servers();
+  const config = { nodes: { A: servers.nodes.A! } };
+  await servers.start("A", { config });
+  assertEquals((await (await servers.client()).kv.put("key", "precious", { node: "A" })).outcome, "chosen");
+  await servers.stop("A");
+  const machine = hostWithBadBlocks(servers.stateFile("A"), /\.json$/);
+  assertEquals((await servers.start("A", { config, machine })).node.state.store.read("key"), "precious");
+});
+
+systemTest("a lone node whose state file is missing refuses to start until its log is deleted too", async () => {
+  await using servers = new Servers();
+  const config = { nodes: { A: servers.nodes.A! } };
+  await servers.start("A", { config });
+  assertEquals((await (await servers.client()).kv.put("key", "precious", { node: "A" })).outcome, "chosen");
+  await servers.stop("A");
+  const path = servers.stateFile("A");
+  const [directory] = new LogDirectories(path).otherDirectories();
+  Deno.renameSync(path, `${path}.moved`);
+  await assertRejects(() => servers.start("A", { config }), StateError, `rm -r ${quoted(directory!)}`);
+  Deno.renameSync(`${path}.moved`, path);
+  assertEquals((await servers.start("A", { config })).node.state.store.read("key"), "precious");
+  await servers.stop("A");
+  Deno.removeSync(path);
+  Deno.removeSync(directory!, { recursive: true });
+  // A kill during the first start leaves this.
+  Deno.mkdirSync(directory!);
+  Deno.writeFileSync(`${directory}/1-journal.json`, emptyJournal());
+  assertEquals((await servers.start("A", { config })).node.state.store.read("key"), null);
+});
+
+async function assertNoEmptyCluster(harm: (servers: Servers, name: string) => void): Promise<void> {
   await using servers = new Servers();
   await startWithValue(servers);
   await Promise.all(NAMES.map((name) => servers.stop(name)));
-  for (const name of NAMES) damageValue(servers, name, "precious");
+  for (const name of NAMES) harm(servers, name);
   for (const _ of ["first start", "restart"]) {
     const nodes = (await Promise.all(NAMES.map((name) => servers.start(name)))).map(({ node }) => node);
     const hearsAll = ({ peers, membership }: typeof nodes[0]) => peers.every((peer) => membership.heartbeats.of(peer));
@@ -69,7 +147,17 @@ systemTest("nodes that are all damaged create no empty cluster, even after a res
     assertEquals(nodes.map(({ instanceNumber }) => instanceNumber), [0, 0, 0]);
     await Promise.all(NAMES.map((name) => servers.stop(name)));
   }
-});
+}
+
+systemTest(
+  "nodes that are all damaged create no empty cluster, even after a restart or on request",
+  () => assertNoEmptyCluster((servers, name) => damageValue(servers, name, "precious")),
+);
+
+systemTest(
+  "nodes that have all lost their state files, but not their logs, create no empty cluster",
+  () => assertNoEmptyCluster((servers, name) => Deno.removeSync(servers.stateFile(name))),
+);
 
 systemTest("a state file that was moved without its directory is refused, and stays as it is", async () => {
   await using servers = new Servers();
