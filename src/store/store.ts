@@ -158,13 +158,12 @@ export class Store {
   write(key: string, value: string | null, revision: number, attributes?: KeyAttributes): void {
     const { rows } = this.contents;
     if (value === null) return rows.set(key, undefined, revision);
-    // Sharing the old row's key would leave holes around it in the heap.
-    key = unhashedCopy(key);
     const old = rows.get(key);
     const { lockIndex } = attributesOf(old);
     const created = old === undefined ? revision : createRevisionOf(old);
     attributes ??= lockIndex ? { lockIndex } : undefined;
-    rows.set(key, createRow(key, value, revision, created, attributes));
+    // Only the row gets the copy, because `coalesce` hashes `key`. The old row's key would leave holes in the heap.
+    rows.set(key, createRow(unhashedCopy(key), value, revision, created, attributes));
   }
 
   /** Ends a lease, and starts its lock delay. Its keys are deleted or released. */

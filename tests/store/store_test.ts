@@ -5,7 +5,7 @@ import { LEASED_RESERVE_BYTES, MAX_LEASE_BYTES } from "../../src/store/limits.ts
 import { POSITIONS, revisionAt, type Step } from "../../src/store/steps.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "../../src/sim/checkers/store_model.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { longTest, sampledTest } from "../permissions.ts";
+import { longTest, sampledTest, systemTest } from "../permissions.ts";
 import { storedBytes } from "../../src/store/rows/row.ts";
 import { randomCommand, Replica, set } from "./replica.ts";
 import type { Put, Transaction } from "../../src/store/operations.ts";
@@ -184,4 +184,11 @@ Deno.test("a lease granted and revoked in one transaction leaves the same snapsh
   restarted.state.restore(JSON.parse(JSON.stringify(restarted.state.save())));
   for (const replica of [steady, restarted]) replica.expire("l");
   assertEquals(restarted.state.save(), steady.state.save());
+});
+
+systemTest("V8 interns no stored key of a transaction, because each would lengthen its garbage collections", () => {
+  const flags = ["--no-check", "--import-map=src/npm_import_map.json", "--v8-flags=--allow-natives-syntax,--expose-gc"];
+  const args = ["run", ...flags, "tests/store/interned_keys.ts"];
+  const { stdout } = new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).outputSync();
+  assertEquals(new TextDecoder().decode(stdout).trim(), "0 of 1000");
 });
