@@ -31,7 +31,8 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly wasMember: boolean;
   /**
    * What an empty node contributes to a new cluster. `siblings` lists the initial members if their state files were
-   * created together. `replacesDamage` marks a node whose state file was damaged or deleted, and which therefore has a cluster already.
+   * created together. `replacesDamage` marks a node whose state file was damaged or deleted, and which therefore has a
+   * cluster already.
    *
    * @internal
    */

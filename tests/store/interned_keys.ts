@@ -11,7 +11,7 @@ for (let instance = 1; instance <= 100; instance++) {
     key: `a key that is not short/${instance}/${index}`,
     value: "",
   }));
-  state.apply(entryOf({ value: null, steps }), instance);
+  state.apply(entryOf({ value: null, steps, session: [0, "s", instance] }), instance);
 }
 for (const type of ["minor", "minor", "major"]) Object(globalThis).gc({ type });
 const { list } = state.contents.rows;

@@ -33,7 +33,9 @@ interface Step {
   readonly done?: Done;
 }
 
-/** A save went to a journal that a restart would not find. The next save needs no journal, and waits for a checkpoint. */
+/**
+ * A save went to a journal that a restart would not find. The next save needs no journal, and waits for a checkpoint.
+ */
 export class JournalLost extends Error {}
 
 export class Journal implements Store {

@@ -9,7 +9,9 @@ export interface LogFiles extends LogReader {
   createJournal(directory: string, journal: JournalId): void;
   /** Makes a journal durable up to a position, and erases what follows. `append` continues there. */
   openJournal(directory: string, journal: JournalId, end: Position): void;
-  /** Appends a record, and calls `done` with the space that it takes when it is durable; `null` if the journal is lost. */
+  /**
+   * Appends a record, and calls `done` with the space that it takes when it is durable; `null` if the journal is lost.
+   */
   append(text: string, done: (bytes: number | null) => void): void;
   /** Replaces the state file atomically, and calls `done` when that is durable. */
   replaceStateFile(state: NodeState, done: () => void): void;

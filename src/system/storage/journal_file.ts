@@ -69,7 +69,9 @@ export class JournalFile {
     }
   }
 
-  /** Returns the size of the record, once it is durable; `null` if the file was deleted or moved. Throws a `StateError`. */
+  /**
+   * Returns the size of the record, once it is durable; `null` if the file was deleted or moved. Throws a `StateError`.
+   */
   append(text: string): number | null {
     const bytes = encodeFrame(text, CODEC, { save: this.#records, copies: this.copies, allocate: this.#allocate });
     const needed = this.#offset + bytes.length + BLOCK_BYTES;
