@@ -5,7 +5,7 @@ import type { StoreOptions } from "../http/store.ts";
 import { RESTORES_KEY } from "../../store/limits.ts";
 import { parseAddress } from "../../system/net/addresses.ts";
 import { VERSION } from "../../version.ts";
-import { read } from "./protocol.ts";
+import { read, whenFinal } from "./protocol.ts";
 import { whileInTouch } from "./stale.ts";
 
 export const DATACENTER = "dc1";
@@ -18,11 +18,15 @@ type Answer = (options: StoreOptions) => HttpResponse | Promise<HttpResponse>;
 
 export const CLUSTER_ROUTES: ReadonlyMap<string, Answer> = new Map<string, Answer>([
   ["/v1/status/leader", leader],
-  ["/v1/status/peers", ({ node }) => json(200, node.state.members.save().members.map(({ address }) => address))],
+  ["/v1/status/peers", final(({ node }) => json(200, node.state.members.save().members.map(({ address }) => address)))],
   ["/v1/catalog/datacenters", () => json(200, [DATACENTER])],
-  ["/v1/agent/members", (options) => json(200, options.node.state.members.names.map(memberOf(options)))],
-  ["/v1/agent/self", self],
+  ["/v1/agent/members", final((options) => json(200, options.node.state.members.names.map(memberOf(options))))],
+  ["/v1/agent/self", final(self)],
 ]);
+
+function final(answer: (options: StoreOptions) => HttpResponse): Answer {
+  return (options) => whenFinal(options, () => answer(options));
+}
 
 /** Clients use this as a readiness check, so it makes sure that a read succeeds. */
 async function leader(options: StoreOptions): Promise<HttpResponse> {

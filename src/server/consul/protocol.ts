@@ -2,6 +2,7 @@
 import type { KvEntry, KvStep, KvWriteOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { type HttpRequest, parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
+import { isFinal } from "../http/node_view.ts";
 import { type Body, HttpResponse, withBody } from "../http/responses.ts";
 import {
   CUT_OFF,
@@ -9,6 +10,7 @@ import {
   type ReadFailure,
   readKeys,
   type StoreOptions,
+  TIMEOUT_MS,
   TOO_MANY_POLLS,
   type Wait,
 } from "../http/store.ts";
@@ -141,4 +143,14 @@ export function parseBody(body: Uint8Array): unknown {
     const fields = Object.entries(value).filter(([, field]) => field !== null);
     return Object.fromEntries(fields.map(([name, field]) => [name.toLowerCase(), field]));
   });
+}
+
+/** Calls `read`, which reads the node's state without a request, once no decision waits for its save. */
+export async function whenFinal<T>({ client, name, node }: StoreOptions, read: () => T): Promise<T> {
+  while (!isFinal(node)) {
+    // The node answers once it has saved.
+    if (await client.status(name, { timeoutMs: TIMEOUT_MS }) !== null) continue;
+    throw new RequestError(`node ${name} has not saved its state in time: check its disk, or ask another node`, 500);
+  }
+  return read();
 }

@@ -3,13 +3,21 @@ import type { KeyLease } from "../../client/client.ts";
 import { bodyOf, decodeKey, type HttpRequest, parseDuration, RequestError, validate } from "../http/requests.ts";
 import { type HttpResponse, json, notAllowed, text } from "../http/responses.ts";
 import { hasCopy, isFinal } from "../http/node_view.ts";
-import { EVEN_IF_CLOSED } from "../../protocol/requests.ts";
-import { CUT_OFF, readOptions, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
+import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../../store/limits.ts";
 import { MAX_LIST_BYTES, take } from "../../store/rows/listing.ts";
 import { listOf, oneOf, record, text as textShape, type Validator, whole } from "../../protocol/wire/shapes.ts";
 import { leaseId } from "../../protocol/wire/store_shapes.ts";
-import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
+import {
+  booleanResponse,
+  commit,
+  failureOf,
+  parseBody,
+  requireQuorum,
+  respond,
+  waitOf,
+  whenFinal,
+} from "./protocol.ts";
 import { readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 import type { Access, Route } from "../http/access/access.ts";
@@ -182,24 +190,16 @@ function readLocalSessions(
   options: StoreOptions,
   { node, lease, viewer }: Filter,
 ): ReturnType<typeof readSessions> {
-  return async () => {
-    while (!isFinal(options.node)) {
-      // The node answers once it has saved.
-      const found = await options.client.kv.get("", {
-        ...EVEN_IF_CLOSED,
-        keysOnly: true,
-        ...readOptions(options, true),
-      });
-      if (found.outcome !== "value") throw failureOf(found);
-    }
-    const { leases, leasesRevision } = options.node.state.store;
-    const all = Iterator.from(lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat());
-    // Only the leases that the caller may see count towards the size limit.
-    const shown = all.flatMap((one) => one.delayedKeys ? [] : viewer.shown([one]));
-    const { items, next } = take(shown, Infinity, MAX_LIST_BYTES);
-    const live = items.sort((a, b) => a.createRevision - b.createRevision);
-    return next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision };
-  };
+  return () =>
+    whenFinal(options, () => {
+      const { leases, leasesRevision } = options.node.state.store;
+      const all = Iterator.from(lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat());
+      // Only the leases that the caller may see count towards the size limit.
+      const shown = all.flatMap((one) => one.delayedKeys ? [] : viewer.shown([one]));
+      const { items, next } = take(shown, Infinity, MAX_LIST_BYTES);
+      const live = items.sort((a, b) => a.createRevision - b.createRevision);
+      return next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision };
+    });
 }
 
 function sessionsOf(leases: readonly KeyLease[], node: string | undefined): object[] {

@@ -23,6 +23,8 @@ interface Reader {
   readonly release: (() => void) | undefined;
   readonly stream: ReadableStreamDefaultController<string>;
   missed: number;
+  /** Whether it has received its first state. It gets no other event before that. */
+  hasState: boolean;
 }
 
 /**
@@ -58,8 +60,10 @@ export class EventFeed implements NodeLog {
   event(event: NodeEvent): void {
     this.counts.add(event);
     if (this.#readers.size === 0) return;
-    if (event.kind === "saved") this.#publish("state", { ...this.extraFields(), ...eventFields(event) });
-    else this.#publish(event.kind, eventFields(event));
+    if (event.kind !== "saved") return this.#publish(event.kind, eventFields(event));
+    const state = { ...this.extraFields(), ...eventFields(event) };
+    this.#publish("state", state);
+    for (const reader of this.#readers) if (!reader.hasState) this.#begin(reader, state);
   }
 
   /**
@@ -71,18 +75,17 @@ export class EventFeed implements NodeLog {
     this.#hasQuorum = hasQuorum;
   }
 
-  /** Opens a stream that begins with the current state. */
+  /** Opens a stream that begins with the given state. With `null`, it begins with that of the pending save. */
   open(
-    state: Readonly<Record<string, unknown>>,
+    state: Readonly<Record<string, unknown>> | null,
     { hasValues, register }: Audience = { hasValues: true },
   ): ReadableStream<string> {
     let reader: Reader;
     return new ReadableStream({
       start: (stream) => {
-        reader = { stream, missed: 0, hasValues, release: register?.(() => this.#end(reader)) };
+        reader = { stream, missed: 0, hasState: false, hasValues, release: register?.(() => this.#end(reader)) };
         this.#readers.add(reader);
-        stream.enqueue(this.#format("state", { ...this.extraFields(), ...state, save_ms: null }, hasValues));
-        if (!this.#hasQuorum) stream.enqueue(toServerSentEvent(logLine(this.name, "cluster", QUORUM_LOST)));
+        if (state !== null) this.#begin(reader, { ...this.extraFields(), ...state, save_ms: null });
         this.#schedulePing();
       },
       cancel: () => this.#unsubscribe(reader),
@@ -91,6 +94,12 @@ export class EventFeed implements NodeLog {
 
   close(): void {
     for (const reader of this.#readers) this.#end(reader);
+  }
+
+  #begin(reader: Reader, state: Fields): void {
+    reader.hasState = true;
+    reader.stream.enqueue(this.#format("state", state, reader.hasValues));
+    if (!this.#hasQuorum) reader.stream.enqueue(toServerSentEvent(logLine(this.name, "cluster", QUORUM_LOST)));
   }
 
   #end(reader: Reader): void {
@@ -112,7 +121,8 @@ export class EventFeed implements NodeLog {
 
   #send(textFor: (reader: Reader) => string): void {
     for (const reader of this.#readers) {
-      const { stream, missed } = reader;
+      const { stream, missed, hasState } = reader;
+      if (!hasState) continue;
       const capacity = stream.desiredSize ?? 0;
       if (capacity < (missed > 0 ? 2 : 1)) {
         reader.missed++;

@@ -1,4 +1,4 @@
-import type { PaxosClient } from "../../client/client.ts";
+import type { PaxosClient, StatusResult } from "../../client/client.ts";
 import type { Access } from "./access/access.ts";
 import { shownStatus } from "./access/redaction.ts";
 import { EVERY_KEY } from "./access/rights.ts";
@@ -10,7 +10,7 @@ import { nodeFindings } from "./findings.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
-import { activityOf, defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
+import { activityOf, defaultValueOf, isFinal, type ServerView, stateOf } from "./node_view.ts";
 import type { HttpRequest, RequestHeaders } from "./requests.ts";
 import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
 import { MONITORING, OTHERS, type Shares } from "./shares.ts";
@@ -36,10 +36,25 @@ export class Monitoring {
     this.health = new Health(client, options.name, hasSecret);
   }
 
-  async metrics(access: Access, headers: RequestHeaders): Promise<HttpResponse> {
+  metrics(access: Access, headers: RequestHeaders): Promise<HttpResponse> {
+    return this.#withStatus((status) => this.#metrics(access, headers, status));
+  }
+
+  status(access: Access): Promise<HttpResponse> {
+    return this.#withStatus((status) => this.#status(access, status));
+  }
+
+  /** Calls `show` while no decision waits for its save; with `null` if the node does not answer in time. */
+  async #withStatus(show: (status: StatusResult | null) => HttpResponse): Promise<HttpResponse> {
+    for (;;) {
+      const status = await this.health.status();
+      if (status === null || isFinal(this.options.observed.node)) return show(status);
+    }
+  }
+
+  #metrics(access: Access, headers: RequestHeaders, status: StatusResult | null): HttpResponse {
     const { observed: { node, traffic }, name, feed: { counts } } = this.options;
     const type = metricsType(headers.get("accept"));
-    const status = await this.health.status();
     const activity = status && activityOf(node, access.visibleCalls);
     const namesTokens = !access.isAnonymous;
     const http = { requests: this.requests, users: namesTokens ? this.#users() : userReports([], this.shares) };
@@ -47,9 +62,8 @@ export class Monitoring {
     return text(200, body, { "content-type": type });
   }
 
-  async status(access: Access): Promise<HttpResponse> {
+  #status(access: Access, status: StatusResult | null): HttpResponse {
     const { observed, name } = this.options;
-    const status = await this.health.status();
     const value = access.may("read", EVERY_KEY) ? defaultValueOf(observed) : null;
     const shown = status && shownStatus(access, status);
     const more = { findings: shown ? nodeFindings(name, shown) : [], tokens: this.#users() };
@@ -66,7 +80,8 @@ export class Monitoring {
   }
 
   #users(): UserReport[] {
-    return userReports(this.limits?.usage() ?? [], this.shares);
+    const usage = isFinal(this.options.observed.node) ? this.limits?.usage() : undefined;
+    return userReports(usage ?? [], this.shares);
   }
 
   events(access: Access, { method, user }: HttpRequest): HttpResponse {
@@ -78,7 +93,7 @@ export class Monitoring {
     // Record the read, so that the stream ends if the token loses the right to it.
     if (hasValues) access.read(EVERY_KEY);
     // This can throw, so it comes before the reader takes a place.
-    const state = stateFields(stateOf(observed));
+    const state = stateOf(observed);
     const holder = { idleSinceMs: Infinity, evict: () => {} };
     const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);
     if (release === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
@@ -86,7 +101,7 @@ export class Monitoring {
       const stopWatching = access.onRevoked(holder.evict = end);
       return () => (stopWatching(), release());
     };
-    const stream = feed.open(state, { hasValues, register });
+    const stream = feed.open(state && stateFields(state), { hasValues, register });
     return new HttpResponse(200, stream.pipeThrough(new TextEncoderStream()), headers);
   }
 }

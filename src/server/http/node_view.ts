@@ -104,8 +104,8 @@ export function defaultValueOf({ node }: ServerView): Pick<ValueResult, "value" 
   return isIntact(node.state) && isFinal(node) ? defaultKeyValue(node) : null;
 }
 
-/** The state with which `/events` begins. */
-export function stateOf({ node }: ServerView): NodeState {
+/** The state with which `/events` begins; `null` while it waits for its save. */
+export function stateOf({ node }: ServerView): NodeState | null {
   if (!isIntact(node.state)) throw new Error("the node is stopping, because one of its steps was interrupted");
-  return shownState(node.state, node.save());
+  return isFinal(node) ? shownState(node.state, node.save()) : null;
 }

@@ -1,9 +1,12 @@
 // Nothing shows a decision that counts the node's unsaved vote, however long the save takes (S1).
 import { runNode } from "../../../src/embed/run_node.ts";
 import type { ReplicatedValue } from "../../../src/node/replicated_value.ts";
+import { CLUSTER_ROUTES } from "../../../src/server/consul/cluster.ts";
 import { SESSION_ROUTES } from "../../../src/server/consul/sessions.ts";
 import { readSnapshot } from "../../../src/server/consul/snapshots.ts";
 import { StateSaver } from "../../../src/server/host/state_saver.ts";
+import { EventFeed } from "../../../src/server/http/event_feed.ts";
+import { Monitoring } from "../../../src/server/http/monitoring.ts";
 import { defaultValueOf, type ServerView } from "../../../src/server/http/node_view.ts";
 import { collection, machine } from "../../../src/machine/machine.ts";
 import { nextTurn } from "../../../src/system/platform/steady_timers.ts";
@@ -11,7 +14,7 @@ import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";
 import { fullAccess } from "../http/access.ts";
-import { requestTo } from "../http/messages.ts";
+import { received, requestTo } from "../http/messages.ts";
 import { pollsOf } from "../http/service.ts";
 
 const Counter = machine({
@@ -33,7 +36,8 @@ async function setUp() {
     node = Object(this).node;
     save.call(this, state, (error) => held ? held.push(() => this.files.resume(() => done(error))) : done(error));
   };
-  const { client } = stack.use(await runNode({ stateDir, machine: Counter }));
+  const feed = stack.adopt(new EventFeed("A"), (feed) => feed.close());
+  const { client } = stack.use(await runNode({ stateDir, machine: Counter, log: (event) => feed.event(event) }));
   await client.kv.put("k", "old");
   const writes: Promise<unknown>[] = [];
   const applied = Promise.withResolvers<void>();
@@ -82,7 +86,12 @@ async function setUp() {
     return SESSION_ROUTES.get(path)!(fullAccess(options), Object.assign(requestTo(url), { method }), url);
   };
   const grant = (lease: string) => client.kv.txn([{ op: "grant", lease, ttlMs: 60_000 }]);
-  const helpers = { applyUnsaved, after, assertWaits, session, grant };
+  const observed = {
+    node,
+    traffic: { sent: 0, sentBytes: 0, received: 0, receivedBytes: 0, outcomes: {} },
+  } as ServerView;
+  const monitoring = new Monitoring({ name: node.name, observed, feed }, client, options.shares, null);
+  const helpers = { monitoring, applyUnsaved, after, assertWaits, session, grant };
   return { node, client, options, ...helpers, [Symbol.asyncDispose]: () => stack.disposeAsync() };
 }
 
@@ -116,3 +125,35 @@ systemTest("an embedded query waits for a pending save, and /status does not sho
   assertEquals(await a.assertWaits(counter.ask("get")), 2);
   assertEquals(shown, null);
 });
+
+systemTest("the first state of /events waits for a pending save", async () => {
+  await using a = await setUp();
+  await a.applyUnsaved(() => a.client.kv.put("k", "new"));
+  const { body } = received(a.monitoring.events(fullAccess(a.options), requestTo("http://localhost/events")));
+  const { value } = await a.assertWaits(body!.getReader().read());
+  const { event, node_instance_number } = JSON.parse(new TextDecoder().decode(value).slice("data: ".length));
+  assertEquals([event, node_instance_number], ["state", a.node.instanceNumber]);
+});
+
+for (const path of ["/v1/status/peers", "/v1/agent/members", "/v1/agent/self"]) {
+  systemTest(`${path} waits for a pending save`, async () => {
+    await using a = await setUp();
+    await a.applyUnsaved(() => a.client.kv.put("k", "new"));
+    assertEquals((await a.assertWaits(CLUSTER_ROUTES.get(path)!(a.options))).status, 200);
+  });
+}
+
+for (const route of ["status", "metrics"] as const) {
+  systemTest(`/${route} waits for a save that has begun after the node has answered`, async () => {
+    await using a = await setUp();
+    const { health } = a.monitoring;
+    const { status } = health;
+    health.status = async () => {
+      health.status = status;
+      const answer = await health.status();
+      await a.applyUnsaved(() => a.client.connect(Counter).do("set", 1));
+      return answer;
+    };
+    assertEquals((await a.assertWaits(a.monitoring[route](fullAccess(a.options), new Headers()))).status, 200);
+  });
+}
