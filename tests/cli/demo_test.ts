@@ -7,6 +7,7 @@ import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
+import config from "../../deno.json" with { type: "json" };
 import { hasLines } from "../support/doc_steps.ts";
 
 longTest("the demo tour kills, wipes and restarts real nodes, then cleans up and exits with code 0", async () => {
@@ -30,7 +31,8 @@ longTest("the demo tour kills, wipes and restarts real nodes, then cleans up and
   await assertRejects(() => Deno.stat(directory), Deno.errors.NotFound);
 });
 
-longTest("the demo task has the permissions that --lab needs", async () => {
+longTest("the demo task reads only the source, and has the permissions that the tour and --lab need", async () => {
+  assertMatch(config.tasks.demo.command, / --allow-read=src /);
   const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["task", "--quiet", "demo", "--lab"],
     cwd: new URL("../../", import.meta.url),

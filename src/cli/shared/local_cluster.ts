@@ -5,8 +5,6 @@ import { NetworkError } from "../../system/platform/errors.ts";
 import { join } from "../../system/platform/paths.ts";
 import { newSecret } from "../../system/security/secret.ts";
 import { absentAsNull } from "../../system/storage/atomic_file.ts";
-import { LogDirectories } from "../../system/storage/log_directory.ts";
-import { statePath } from "../../system/storage/state_store.ts";
 import { linesOf, signalChild } from "./child.ts";
 import { selfCommand } from "./self.ts";
 
@@ -79,9 +77,12 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   deleteState(name: string): void {
-    const path = statePath(this.directory, this.cluster, name);
-    absentAsNull(() => Deno.removeSync(path));
-    for (const log of new LogDirectories(path).otherDirectories()) Deno.removeSync(log, { recursive: true });
+    absentAsNull(() => Deno.removeSync(this.#stateDir(name), { recursive: true }));
+  }
+
+  /** Each node has a directory of its own, so that deleting its state needs no permission to read. */
+  #stateDir(name: string): string {
+    return join(this.directory, name);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -96,7 +97,15 @@ export class LocalCluster implements AsyncDisposable {
     const { serveArgs = [], http = false, printed } = this.options;
     // freePorts() checked this port for TCP as well as UDP.
     const httpArgs = http ? ["--http", String(this.nodes[name]!.port)] : [];
-    const nodeArgs = [name, "--config", this.configFile, ...serveArgs, ...httpArgs];
+    const nodeArgs = [
+      name,
+      "--config",
+      this.configFile,
+      "--state-dir",
+      this.#stateDir(name),
+      ...serveArgs,
+      ...httpArgs,
+    ];
     const { command, args } = selfCommand(["child-node", "--", ...nodeArgs]);
     const child = new Deno.Command(command, { args: [...args], stdin: "piped", stdout: "piped", stderr: "piped" })
       .spawn();
