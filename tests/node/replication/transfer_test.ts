@@ -289,3 +289,31 @@ Deno.test("a snapshot that names two clusters is ignored", () => {
   cluster.run(100);
   assertInStep(cluster, "C");
 });
+
+Deno.test("a transfer asks again within two seconds, however long its slices were lost before", () => {
+  const cluster = new VirtualCluster({
+    nodeClass: FollowingNode,
+    recalls: true,
+    settings: { syncIntervalMs: 4000 },
+    hasFlowControl: () => true,
+  });
+  cluster.run(10_000);
+  for (let key = 0; key < 40; key++) {
+    const steps = [{ op: "set", key: `k${key}`, value: "x".repeat(90_000) }];
+    assertEquals(write(cluster, null, { steps }), "chosen");
+  }
+  cluster.wipe("C");
+  const askedAtMs: number[] = [];
+  let answers = 0;
+  cluster.isLost = (from, _to, { type }) =>
+    from === "C" && type === "fetch" && askedAtMs.push(cluster.nowMs) > 0 && answers-- <= 0;
+  cluster.start("C");
+  for (let outage = 0; outage < 3; outage++) {
+    cluster.run(40_000);
+    answers = 1;
+  }
+  const longestMs = Math.max(...askedAtMs.slice(1).map((atMs, index) => atMs - askedAtMs[index]!));
+  assert(keysOf(cluster, "C") > 0 && longestMs < 2100, `it has waited for ${longestMs} ms`);
+  answers = Infinity;
+  assertInStep(cluster, "C");
+});

@@ -33,14 +33,17 @@ import { Stage } from "./stage.ts";
 
 /** The shortest wait for a slice, in units of `resendMs`. */
 const FIRST_WAIT_RESENDS = 4;
-/** The limit of the backoff for a slice, in units of `syncIntervalMs`. */
-const MAX_WAIT_INTERVALS = 2;
+/**
+ * The limit of the backoff for a slice. The cluster may need this node's vote, so the wait must not last much longer
+ * than an outage. Flow control extends it while a slice is arriving.
+ */
+const MAX_WAIT_MS = 2000;
 /** The wait for a slice, as a multiple of the time that the previous one took. */
 const WAIT_MARGIN = 3;
 
 /**
- * The slowest expected transfer rate. A slice that takes longer was delayed by losses, which must not prolong the next
- * wait.
+ * The slowest expected transfer rate on a host without flow control, which cannot tell a slow slice from a lost one. A
+ * slice that takes longer was delayed by losses, which must not prolong the next wait.
  */
 const SLOWEST_WEIGHT_PER_MS = 50;
 
@@ -167,10 +170,10 @@ export class Transfer {
     this.endIfObsolete();
     const receiving = this.#receiving;
     if (receiving === null) return;
-    const { name, settings } = this.node;
+    const { name } = this.node;
     const donors = receiving.members.members.map(({ name }) => name).filter((other) => other !== name);
     // A slow link may need longer than the limit, as the last slice has shown.
-    const maxMs = Math.max(receiving.waitMs, MAX_WAIT_INTERVALS * settings.syncIntervalMs);
+    const maxMs = Math.max(receiving.waitMs, MAX_WAIT_MS);
     receiving.waitMs = Math.min(2 * receiving.waitMs, maxMs);
     const next = donors[(donors.indexOf(receiving.donor) + 1) % donors.length] ?? receiving.donor;
     this.#fetch(receiving, receiving.timeouts++ === 0 ? receiving.donor : next);
@@ -231,8 +234,8 @@ export class Transfer {
   }
 
   #progressed(receiving: Receiving, from: string): void {
-    const { env, resendMs, settings, sizes } = this.node;
-    const maxMs = Math.max(MAX_WAIT_INTERVALS * settings.syncIntervalMs, sizes.slice / SLOWEST_WEIGHT_PER_MS);
+    const { env, links, resendMs, sizes } = this.node;
+    const maxMs = Math.max(MAX_WAIT_MS, links ? 0 : sizes.slice / SLOWEST_WEIGHT_PER_MS);
     const tookMs = env.now() - receiving.progressedAtMs;
     // A long wait may have been an outage, so it raises the next one only step by step.
     receiving.waitMs = Math.max(
