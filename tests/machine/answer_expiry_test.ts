@@ -1,4 +1,5 @@
 import { paddedTime } from "../../src/machine/timers/timer_rows.ts";
+import { COUNTDOWN_KEY } from "../../src/machine/run/commands/answer_rows.ts";
 import { batchCommand } from "../../src/machine/run/call.ts";
 import { TIMER_PREFIX } from "../../src/machine/machine_keys.ts";
 import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
@@ -41,9 +42,11 @@ Deno.test("expiring a backlog of idempotent answers does not starve timers", () 
   const steps: Step[] = keys.map((key) => ({ op: "set", key, value: "1" }));
   steps.push({ op: "set", key: `${TIMER_PREFIX}${time}.1.0.0`, value: '["note",1]' });
   cluster.run(500);
+  steps.push({ op: "set", key: COUNTDOWN_KEY, value: JSON.stringify({ [`${IDEMPOTENCY_PREFIX}${time}/`]: 0 }) });
   cluster.submit({ value: null, steps, restores: true });
   assert(cluster.runUntil(() => count(cluster, "_machine/notes/") === 1, 5000));
-  assert(count(cluster, IDEMPOTENCY_PREFIX) > 0);
+  assert(count(cluster, IDEMPOTENCY_PREFIX) > 1);
+  assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, 10_000));
 });
 
 const tick = (idempotencyKey: string, argument = "1") => ({ value: `["tick",${argument}]`, idempotencyKey });
@@ -57,6 +60,7 @@ for (const [before, after] of [[40_000, 3000], [20_000, 3_600_000]] as const) {
     const cluster = new MachineCluster(till({ idempotencyTtlMs: before }));
     const startMs = cluster.nowMs;
     const { text } = cluster.write(tick("k"));
+    cluster.run(1500);
     cluster.Machine = till({ idempotencyTtlMs: after });
     cluster.restart(NAMES);
     cluster.run(startMs + before - 200 - cluster.nowMs);
@@ -105,7 +109,7 @@ for (const layout of ["today", "0.9"]) {
 }
 
 Deno.test("an answer in the layout of 0.9 is honoured until its time, and leaves no row behind", () => {
-  const cluster = new MachineCluster(till());
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 10_000 }));
   cluster.write(add("a", "new"));
   const answer = JSON.stringify({ call: "1i05czn.gf5v8q", result: "1" });
   const expiry = `e/${paddedTime(START_MS + 30_000)}//k`;
@@ -114,16 +118,16 @@ Deno.test("an answer in the layout of 0.9 is honoured until its time, and leaves
   assertEquals(cluster.write(tick("k", "9007199254740992")).text, "1");
   assertEquals(cluster.write(tick("k", "9007199254740994")).code, "key_reused");
   cluster.run(5000);
-  assertEquals(count(cluster, IDEMPOTENCY_PREFIX), 1);
+  assertEquals(count(cluster, IDEMPOTENCY_PREFIX), 0);
   assertEquals(cluster.write(tick("k")).outcome, "chosen");
 });
 
 longTest("more long answers than a call may read expire together", () => {
-  const cluster = new MachineCluster(till());
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: TTL_MS / 4 }));
   const key = (n: number) => `${paddedTime(START_MS + TTL_MS / 4)}//${n}`;
   const answer = JSON.stringify({ result: "x".repeat(99_000) });
   for (let n = 0; n < 110; n += 10) restore(cluster, Array.from({ length: 10 }, (_, more) => [key(n + more), answer]));
-  assertEquals(count(cluster, IDEMPOTENCY_PREFIX), 110);
+  assertEquals(count(cluster, IDEMPOTENCY_PREFIX + key(0).slice(0, -1)), 110);
   assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, TTL_MS / 2));
 });
 
@@ -172,4 +176,50 @@ repeatedTest("with default settings, a token sustains 100 commands with a key pe
   }
   const minutes = count(cluster, IDEMPOTENCY_PREFIX) / (100 * 60);
   assert(minutes >= 60 && minutes <= 75, `the answers of ${minutes} minutes are stored`);
+});
+
+for (const ttlAfterMs of [40_000, 1000]) {
+  Deno.test(`an answer outlasts a jump and a restart of all nodes with an idempotencyTtlMs of ${ttlAfterMs}`, () => {
+    let wallMs = START_MS;
+    const cluster = new MachineCluster(till({ idempotencyTtlMs: 40_000 }), { wallMs: () => wallMs });
+    const untilMs = cluster.nowMs + 40_000;
+    const { text } = cluster.write(tick("k"));
+    cluster.run(2000);
+    wallMs += 7_200_000;
+    cluster.run(2000);
+    cluster.write(tick("after the jump"));
+    cluster.Machine = till({ idempotencyTtlMs: ttlAfterMs });
+    cluster.restart(NAMES);
+    cluster.run(untilMs - 500 - cluster.nowMs);
+    assertEquals(cluster.write(tick("k")).text, text);
+    assert(cluster.runUntil(() => count(cluster, IDEMPOTENCY_PREFIX) === 0, 30_000));
+  });
+}
+
+Deno.test("an answer expires although no node ever runs for as long as its lifetime", () => {
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 20_000 }));
+  const { text } = cluster.write(tick("k"));
+  for (let restarts = 0; restarts < 12; restarts++) {
+    cluster.restart(NAMES);
+    cluster.write({ value: '["tick",1]' });
+    cluster.run(6000);
+  }
+  assertEquals(count(cluster, IDEMPOTENCY_PREFIX), 0);
+  assert(cluster.write(tick("k")).text !== text);
+});
+
+Deno.test("an answer that was stored while the cluster time ran slow outlasts the correction of the clocks", () => {
+  let wallMs = START_MS;
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 40_000 }), { wallMs: () => wallMs });
+  cluster.write(tick("first"));
+  wallMs -= 3_600_000;
+  const answers = Array.from({ length: 30 }, (_, n) => {
+    cluster.run(1000);
+    return { key: `k${n}`, untilMs: cluster.nowMs + 40_000, text: cluster.write(tick(`k${n}`)).text };
+  });
+  wallMs += 7_200_000;
+  for (const { key, untilMs, text } of answers) {
+    cluster.run(untilMs - 700 - cluster.nowMs);
+    assertEquals(cluster.write(tick(key)).text, text, key);
+  }
 });

@@ -1,6 +1,7 @@
 import { collection, machine } from "../../src/machine/machine.ts";
 import { statusFindings } from "../../src/node/status/findings.ts";
 import { bytesByToken, chargeGrowth } from "../../src/store/growth_by_token.ts";
+import { COUNTDOWN_KEY } from "../../src/machine/run/commands/answer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "../../src/store/limits.ts";
 import type { Commit } from "../../src/store/operations.ts";
 import { rowBytes } from "../../src/store/rows/row.ts";
@@ -65,7 +66,7 @@ Deno.test("a token is charged for its answers of idempotency keys, until they ex
     });
     cluster.run(50);
   };
-  const answers = () => [...store.rows.withPrefix(IDEMPOTENCY_PREFIX)];
+  const answers = () => [...store.rows.withPrefix(IDEMPOTENCY_PREFIX)].filter(([key]) => key !== COUNTDOWN_KEY);
   const charged = (): object => Object.fromEntries(bytesByToken(store.commandBytes));
   call("early");
   cluster.run(5000);
@@ -76,6 +77,7 @@ Deno.test("a token is charged for its answers of idempotency keys, until they ex
   assert(cluster.runUntil(() => answers().length === 2, 20_000));
   assertEquals(charged(), { late });
   assert(cluster.runUntil(() => answers().length === 0, 20_000));
+  cluster.run(2000);
   assertEquals(store.commandBytes, []);
 });
 

@@ -1,5 +1,6 @@
 import { runNode } from "../../src/embed/run_node.ts";
 import type { ProposedResult } from "../../src/protocol/requests.ts";
+import { COUNTDOWN_KEY } from "../../src/machine/run/commands/answer_rows.ts";
 import { IDEMPOTENCY_PREFIX } from "../../src/store/limits.ts";
 import { KeptAnswers } from "../../src/machine/run/commands/kept_answers.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
@@ -10,7 +11,8 @@ import { CallError } from "../../src/client/client.ts";
 
 const add = (name: string, idempotencyKey = name) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
 const answerOf = ({ outcome, text, code, data }: ProposedResult) => JSON.stringify({ outcome, text, code, data });
-const keptRows = ({ nodes }: MachineCluster) => [...nodes[0]!.state.store.rows.withPrefix(IDEMPOTENCY_PREFIX)];
+const keptRows = ({ nodes }: MachineCluster) =>
+  [...nodes[0]!.state.store.rows.withPrefix(IDEMPOTENCY_PREFIX)].filter(([key]) => key !== COUNTDOWN_KEY);
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
   const test = mode === "with a master" ? repeatedTest : Deno.test;

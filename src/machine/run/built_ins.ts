@@ -4,7 +4,7 @@ import type { Program } from "../program.ts";
 import { setRecurrences } from "../timers/recurrences.ts";
 import { cancelTimers, listTimers, retriedAs, retryTimers } from "../timers/timer_calls.ts";
 import type { Rows, Workspace } from "./workspace.ts";
-import { expireAnswers } from "./commands/answer_rows.ts";
+import { expireAnswers, saveCountdown } from "./commands/answer_rows.ts";
 import { correctMisfits, keepSoleBuild, migrate, takeOver } from "../deploys/deploy_record.ts";
 import {
   actionsDue,
@@ -102,6 +102,7 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
   [".misfits", { ...MAINTENANCE, run: correctMisfits }],
   [".soleBuild", { ...MAINTENANCE, run: keepSoleBuild }],
   [".recurring", { ...MAINTENANCE, run: setRecurrences }],
+  [".idempotency.countdown", { ...MAINTENANCE, run: saveCountdown }],
   [".idempotency.expire", { ...MAINTENANCE, run: expireAnswers }],
 ]);
 

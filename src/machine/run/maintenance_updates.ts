@@ -3,7 +3,7 @@
 import type { BuildRecord, KnownMisfit, Periods } from "../program.ts";
 import type { Invocation, MaintenanceCall } from "../../store/operations.ts";
 import { callOf } from "./call.ts";
-import type { ExpiryPage } from "./commands/answer_rows.ts";
+import type { Countdown, ExpiryPage } from "./commands/answer_rows.ts";
 
 type Maintenance =
   | readonly [name: ".migrate", version: number]
@@ -11,6 +11,7 @@ type Maintenance =
   | readonly [name: ".misfits", found: readonly KnownMisfit[]]
   | readonly [name: ".soleBuild", id: number]
   | readonly [name: ".recurring", periods: Periods]
+  | readonly [name: ".idempotency.countdown", left: Countdown]
   | readonly [name: ".idempotency.expire", page: ExpiryPage];
 
 export function maintenanceCall(...call: Maintenance): MaintenanceCall {

@@ -1,5 +1,5 @@
 import type { CommitResult, MaintenanceCall } from "../../../store/operations.ts";
-import { hasExpiredAnswers, lastExpiry } from "./answer_rows.ts";
+import { type Countdown, COUNTDOWN_KEY, groupExpiries, readCountdown } from "./answer_rows.ts";
 import { maintenanceCall } from "../maintenance_updates.ts";
 import type { MachineNode } from "../runtime_node.ts";
 
@@ -13,11 +13,16 @@ const CHECK_INTERVAL_MS = 100;
 const FOLLOWER_DELAY_INTERVALS = 3;
 /** A page deletes at least this many answers. Commands wait for it, so it is larger only if it must catch up. */
 const MIN_PAGE = 500;
-/** Offsets between clocks are rounded down to a multiple of this, so that few of them need to be remembered. */
-const OFFSET_STEP_MS = 250;
+/**
+ * How often the countdown is saved. A restart loses the time since then, so a node that has just started saves more
+ * often: otherwise nothing would expire in a program that runs only briefly.
+ */
+const SAVE_INTERVAL_MS = { min: 1000, max: 60_000 };
 
 /**
- * Decides when the answers for idempotency keys are deleted.
+ * Decides when the answers for idempotency keys are deleted. The cluster time can jump, and a node that starts cannot
+ * tell a jump from downtime. So each group of answers counts down on the monotonic clock, and the time that is left is
+ * saved in a row, from which a node goes on after its start.
  *
  * @internal
  */
@@ -26,11 +31,12 @@ export class AnswerExpiry {
   #hasProposedLast = false;
   /** How many keys commands have written since the last page or check. Each may be an answer. */
   #writes = 0;
-  /**
-   * The recent offsets of the cluster time from the monotonic clock, in ascending order. Each has when it last held,
-   * and the longest time that an answer had left then.
-   */
-  readonly #offsets: { readonly offsetMs: number; readonly leftMs: number; seenAtMs: number }[] = [];
+  /** When each stored group expires, on the monotonic clock. */
+  #deadlines: ReadonlyMap<string, number> = new Map();
+  #startMs: number | undefined;
+  #savedAtMs: number | undefined;
+  /** Since when the saved countdown has had other groups than the store. */
+  #outdatedAtMs = Infinity;
 
   constructor(private readonly node: MachineNode) {}
 
@@ -43,46 +49,64 @@ export class AnswerExpiry {
     return Math.max(program.idempotencyTtlMs, ...peers.map((peer) => heartbeats.last(peer)?.idempotencyTtlMs ?? 0));
   }
 
-  /** Returns the call that deletes the next page of expired answers. It needs none of the machine's code. */
+  /** Returns the call that deletes expired answers or saves the countdown. It needs none of the machine's code. */
   next(now: number): MaintenanceCall | null {
     const { env, settings, state: { store } } = this.node;
-    if (env.now() < this.#checkAtMs || now === 0) return null;
-    const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
-    const time = this.#withoutJumps(now) - delayMs;
-    if (hasExpiredAnswers(store.rows, time)) {
-      return maintenanceCall(".idempotency.expire", { time, count: MIN_PAGE + 2 * this.#writes });
+    const nowMs = env.now();
+    if (nowMs < this.#checkAtMs || now === 0) return null;
+    const saved = readCountdown(store.rows);
+    this.#updateDeadlines(now, saved);
+    const deadlines = [...this.#deadlines];
+    const dueMs = nowMs - (this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs);
+    const groups = deadlines.filter(([, atMs]) => atMs <= dueMs).map(([group]) => group);
+    if (groups.length > 0) {
+      return maintenanceCall(".idempotency.expire", { groups, count: MIN_PAGE + 2 * this.#writes });
     }
-    this.#checkAtMs = env.now() + CHECK_INTERVAL_MS;
+    if (this.#saveAtMs(saved) <= dueMs) {
+      const left = deadlines.map(([group, atMs]) => [group, Math.ceil(atMs - nowMs)]);
+      return maintenanceCall(".idempotency.countdown", Object.fromEntries(left));
+    }
+    this.#checkAtMs = nowMs + CHECK_INTERVAL_MS;
     this.#writes = 0;
     return null;
   }
 
-  /**
-   * Returns the cluster time without its forward jumps, which would end answers early. A jump counts once the
-   * answers from before it have had their time. One before this node's start counts at once, like downtime.
-   */
-  #withoutJumps(now: number): number {
+  /** The cluster time can only postpone a deadline. If it runs slow, a group takes new answers for longer. */
+  #updateDeadlines(now: number, saved: Countdown): void {
+    const { env, state: { store } } = this.node;
+    const nowMs = env.now();
+    const deadlines = new Map<string, number>();
+    for (const [group, expiry] of groupExpiries(store.rows)) {
+      const knownMs = this.#deadlines.get(group) ?? nowMs + (saved[group] ?? this.ttlMs);
+      // Once the cluster time is past the expiry, the group takes no more answers.
+      deadlines.set(group, expiry > now ? Math.max(knownMs, nowMs + expiry - now) : knownMs);
+    }
+    this.#deadlines = deadlines;
+  }
+
+  #saveAtMs(saved: Countdown): number {
     const nowMs = this.node.env.now();
-    const offsets = this.#offsets;
-    const offsetMs = Math.floor((now - nowMs) / OFFSET_STEP_MS) * OFFSET_STEP_MS;
-    // The previous offset may have held until just now.
-    if (offsets.length > 0) offsets.at(-1)!.seenAtMs = nowMs;
-    while (offsets.length > 0 && offsets.at(-1)!.offsetMs >= offsetMs) offsets.pop();
-    // An earlier build may have stored answers for longer than this one does.
-    const leftMs = Math.max(this.ttlMs, lastExpiry(this.node.state.store.rows) - now);
-    offsets.push({ offsetMs, leftMs, seenAtMs: nowMs });
-    while (offsets.length > 1 && offsets[0]!.seenAtMs + offsets[0]!.leftMs < nowMs) offsets.shift();
-    return Math.floor(nowMs + offsets[0]!.offsetMs);
+    const startMs = this.#startMs ??= nowMs;
+    const isOutdated = new Set(Object.keys(saved)).symmetricDifference(this.#deadlines).size > 0;
+    this.#outdatedAtMs = isOutdated ? Math.min(this.#outdatedAtMs, nowMs) : Infinity;
+    if (isOutdated || this.#deadlines.size === 0) return this.#outdatedAtMs;
+    const { min, max } = SAVE_INTERVAL_MS;
+    const savedAtMs = this.#savedAtMs ?? startMs;
+    return savedAtMs + (this.#hasProposedLast ? Math.min(Math.max(savedAtMs - startMs, min), max) : max);
   }
 
   /** Call this after each entry. */
   applied(results: readonly CommitResult[]): void {
-    const { name, paxos } = this.node;
+    const { env, name, paxos } = this.node;
     this.#hasProposedLast = paxos.learner.chosenId?.node === name;
     let writes = 0;
     for (const { operation } of results) {
-      if (operation.call.kind === "maintenance") this.#writes = 0;
-      else writes += operation.writes.length;
+      if (operation.call.kind !== "maintenance") writes += operation.writes.length;
+      else if (operation.writes[0]?.[0] !== COUNTDOWN_KEY) this.#writes = 0;
+      else {
+        this.#savedAtMs = env.now();
+        this.#outdatedAtMs = Infinity;
+      }
     }
     this.#writes += writes;
   }

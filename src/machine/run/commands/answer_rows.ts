@@ -2,20 +2,26 @@
 // expiry. Answers expire in a few groups, so a key has few places to be looked up in, and expiry needs no index.
 import { endOfPrefix } from "../../../common/key_order.ts";
 import { FULL_INSTANCE_WEIGHT, IDEMPOTENCY_PREFIX } from "../../../store/limits.ts";
-import type { Row } from "../../../store/steps.ts";
+import { tryParse } from "../../../common/json.ts";
 import type { Table } from "../../../store/rows/table.ts";
-import { endOfDue, paddedTime, TIME_DIGITS, timeOf } from "../../timers/timer_rows.ts";
+import { paddedTime, timeOf } from "../../timers/timer_rows.ts";
 import type { Rows, Workspace } from "../workspace.ts";
 
 /**
  * The layout up to 0.9, which states, backups and archives may still have: the answer `a/TOKEN/KEY`, its expiry
- * `e/TIME/TOKEN/KEY`, and sums of sizes, which nothing reads.
+ * `e/TIME/TOKEN/KEY`, and sums of sizes, which nothing reads. All these rows expire together, as one group.
  */
 const OLD = {
   answers: `${IDEMPOTENCY_PREFIX}a/`,
   sums: `${IDEMPOTENCY_PREFIX}bytes`,
   expiries: `${IDEMPOTENCY_PREFIX}e/`,
 };
+
+/** Holds the last `Countdown`. It sorts after the rows of both layouts. */
+export const COUNTDOWN_KEY = `${IDEMPOTENCY_PREFIX}left`;
+
+/** For each group, how much real time it must still be kept, in milliseconds. */
+export type Countdown = Readonly<Record<string, number>>;
 
 /** More groups would make the lookup slower, and fewer would keep answers for longer than they must stay. */
 const GROUPS_PER_TTL = 4;
@@ -39,7 +45,7 @@ export function storedGroups(rows: Rows): string[] {
   }
 }
 
-/** Also counts the other rows of the old layout. */
+/** Also counts the few other rows. */
 export function countAnswers(rows: Pick<Table<unknown>, "rank">): number {
   return rows.rank(endOfPrefix(IDEMPOTENCY_PREFIX)) - rows.rank(IDEMPOTENCY_PREFIX);
 }
@@ -49,29 +55,35 @@ function firstKey(rows: Rows, start: string, end: string): string | null {
   return row !== undefined && row[0] < end ? row[0] : null;
 }
 
-function expiredRanges(time: number): (readonly [start: string, end: string])[] {
-  const expired = [IDEMPOTENCY_PREFIX, OLD.expiries].map((start) => [start, endOfDue(start, time)] as const);
-  return [...expired, [OLD.sums, endOfPrefix(OLD.sums)]];
+function endOf(group: string): string {
+  return endOfPrefix(group === OLD.answers ? OLD.expiries : group);
 }
 
-export function hasExpiredAnswers(rows: Rows, time: number): boolean {
-  return expiredRanges(time).some(([start, end]) => firstKey(rows, start, end) !== null);
+/** Returns the cluster time at which each stored group expires. */
+export function groupExpiries(rows: Rows): Map<string, number> {
+  const expiries = new Map(storedGroups(rows).map((group) => [group, timeOf(group.slice(IDEMPOTENCY_PREFIX.length))]));
+  const [last] = rows.before(endOf(OLD.answers));
+  if (last !== undefined && last[0] >= OLD.answers) {
+    expiries.set(OLD.answers, timeOf(last[0].slice(OLD.expiries.length)));
+  }
+  return expiries;
 }
 
-/** Returns the cluster time at which the last stored answer expires; 0 if there is none. */
-export function lastExpiry(rows: Pick<Table<Row>, "before">): number {
-  return Math.max(...[IDEMPOTENCY_PREFIX, OLD.expiries].map((start) => {
-    // ":" is the character after the digits.
-    const [row] = rows.before(`${start}:`);
-    return row?.[0].startsWith(start) ? timeOf(row[0].slice(start.length)) : 0;
-  }));
+/** Leaves out what is not a number, because a restore can write any value. */
+export function readCountdown(rows: Rows): Countdown {
+  const stored = Object(tryParse(rows.get(COUNTDOWN_KEY)?.[1] ?? "{}"));
+  return Object.fromEntries(Object.entries<number>(stored).filter(([, leftMs]) => Number.isFinite(leftMs)));
+}
+
+/** The built-in call `.idempotency.countdown`. */
+export function saveCountdown(keys: Workspace, countdown: Countdown): void {
+  keys.set(COUNTDOWN_KEY, Object.keys(countdown).length === 0 ? null : JSON.stringify(countdown));
 }
 
 /** The argument of `expireAnswers`. */
 export interface ExpiryPage {
-  /** The cluster time up to which answers have expired. */
-  readonly time: number;
-  /** About how many to delete. */
+  readonly groups: readonly string[];
+  /** About how many answers to delete. */
   readonly count: number;
 }
 
@@ -79,17 +91,12 @@ export interface ExpiryPage {
 const MAX_PAGE_WEIGHT = 2 * FULL_INSTANCE_WEIGHT;
 
 /** The built-in call `.idempotency.expire`. */
-export function expireAnswers(keys: Workspace, { time, count }: ExpiryPage): void {
-  for (let [start, end] of expiredRanges(time)) {
-    while (count > 0 && keys.weight < MAX_PAGE_WEIGHT) {
-      const rows = keys.scanAhead(start, end);
+export function expireAnswers(keys: Workspace, { groups, count }: ExpiryPage): void {
+  for (const group of groups) {
+    for (let start = group; count > 0 && keys.weight < MAX_PAGE_WEIGHT;) {
+      const rows = keys.scanAhead(start, endOf(group));
       if (rows.length === 0) break;
-      for (const [key] of rows) {
-        keys.set(key, null);
-        if (key.startsWith(OLD.expiries)) {
-          keys.set(OLD.answers + key.slice(OLD.expiries.length + TIME_DIGITS + 1), null);
-        }
-      }
+      for (const [key] of rows) keys.set(key, null);
       start = `${rows.at(-1)![0]}\0`;
       count -= rows.length;
     }
