@@ -49,8 +49,6 @@ export interface RunOptions {
   readonly listen?: string;
   /** Whether to allow a non-loopback address without a secret. */
   readonly insecure?: boolean;
-  /** @deprecated It has no effect. Every query has the time limit. */
-  readonly guardQueries?: boolean;
   /**
    * Serves the page at `/ui` and the routes that only read, on a port of loopback or on `HOST:PORT`. Other hosts get
    * data only with a certificate and a token. This and the next five options are like the flags of `paxos serve`.
@@ -83,7 +81,6 @@ const OPTIONS: Readonly<Record<keyof RunOptions, readonly string[]>> = {
   join: ["boolean"],
   listen: ["string"],
   insecure: ["boolean"],
-  guardQueries: ["boolean"],
   http: ["string", "number"],
   httpTokens: ["string"],
   httpToken: ["string"],

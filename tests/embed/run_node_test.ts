@@ -172,6 +172,7 @@ systemTest("runNode refuses an option that it would ignore or misread", async ()
   const refused: [object, string][] = [
     [{ statedir: "data" }, "no option statedir: did you mean stateDir?"],
     [{ temporary: true, dataDir: "data" }, "no option dataDir: leave it out"],
+    [{ temporary: true, guardQueries: false }, "no option guardQueries: leave it out"],
     [{ temporary: true, secure: true }, "no option secure: leave it out"],
     [{ temporary: "false" }, "temporary has the type string: pass a boolean"],
     [{ temporary: true, http: { port: 3000 } }, "http has the type object: pass a string or number"],

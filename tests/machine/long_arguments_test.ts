@@ -31,7 +31,9 @@ const add = (text: string) => JSON.stringify(["add", text]);
 
 /** Returns the text of the last chosen call, or the value of the last put. */
 function lastChosen({ chain }: MachineCluster): string | null {
-  const last = [...chain.values()].flatMap(({ operations = [] }) => operations).at(-1)!;
+  const last = [...chain.values()].flatMap(({ operations = [] }) => operations).findLast((operation) =>
+    operation.kind !== "commit" || operation.call.kind !== "maintenance"
+  )!;
   if (last.kind === "put") return last.value;
   assert(last.kind === "commit" && last.call.kind !== "batch");
   return last.call.text;
@@ -111,12 +113,4 @@ Deno.test("a slow command whose output has gone stale runs again with its whole 
   assertEquals(cluster.everywhere("total"), 5005);
   assertEquals(runs, 2);
   assertEquals(lastChosen(cluster), excerptOf(value));
-});
-
-Deno.test("a machine that sets cutsLongArguments runs like any other", () => {
-  for (const cutsLongArguments of [true, false]) {
-    const cluster = new MachineCluster(machine({ ...OPTIONS, cutsLongArguments }));
-    assertEquals(cluster.command("add", LONG).text, "5000");
-    assertEquals(lastChosen(cluster), excerptOf(add(LONG)));
-  }
 });

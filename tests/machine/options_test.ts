@@ -30,7 +30,8 @@ Deno.test("a machine's version is the highest in `versions`, and the oldest entr
 });
 
 Deno.test("machine refuses an unknown option, and needs collections and commands", () => {
-  assertRefused({ timeLimit: 1 }, "shop cannot have the option timeLimit: use name, collections");
+  assertRefused({ timeLimit: 1 }, "shop cannot have the option timeLimit: leave it out, or use name, collections");
+  assertRefused({ cutsLongArguments: true }, "shop cannot have the option cutsLongArguments: leave it out");
   for (const option of ["collections", "commands"]) assertRefused({ [option]: undefined }, "needs collections and");
   assertThrows(() => machine(undefined as never), Error, "a machine needs collections and commands");
 });

@@ -19,7 +19,6 @@ const OPTIONS: Record<Option, true> = {
   buildId: true,
   timeLimitMs: true,
   idempotencyTtlMs: true,
-  cutsLongArguments: true,
   sample: true,
   check: true,
 };

@@ -106,8 +106,6 @@ export interface MachineDefinition<
   readonly timeLimitMs?: number | undefined;
   /** How long a repeat with the same idempotency key gets the first answer, in milliseconds. The default is an hour. */
   readonly idempotencyTtlMs?: number | undefined;
-  /** @deprecated It has no effect, because long arguments are never replicated. */
-  readonly cutsLongArguments?: boolean;
   /** Throws or returns `false` if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(collections: ReadonlyCollections<NoInfer<S>>): void;
   /** Generates a random command for `paxos sim`, such as `["add", 5]`. */

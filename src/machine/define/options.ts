@@ -7,7 +7,7 @@ import type { KeyedDefinition, MachineDefinition, MachineVersion } from "./optio
 
 const OPTIONS = [
   ...["name", "collections", "commands", "queries", "actions", "recurring", "versions"],
-  ...["buildId", "timeLimitMs", "idempotencyTtlMs", "cutsLongArguments", "sample", "check"],
+  ...["buildId", "timeLimitMs", "idempotencyTtlMs", "sample", "check"],
 ];
 /** The options that show that a definition has to be ported. */
 const REMOVED_OPTIONS = ["version", "migrations", "calls", "initial", "previous", "upgrade", "everyNode", "class"];
@@ -46,7 +46,7 @@ export function definitionOf(
 function checkOptions(given: MachineDefinition<Schema, object, object>): void {
   const { name = "a machine", collections, commands, queries, actions } = Object(given);
   for (const option of Object.keys(Object(given)).filter((option) => !OPTIONS.includes(option))) {
-    const advice = REMOVED_OPTIONS.includes(option) ? PORTING_ADVICE : `use ${OPTIONS.join(", ")}`;
+    const advice = REMOVED_OPTIONS.includes(option) ? PORTING_ADVICE : `leave it out, or use ${OPTIONS.join(", ")}`;
     throw new Error(`${name} cannot have the option ${option}: ${advice}`);
   }
   if (!isRecord(collections) || !isRecord(commands)) {

@@ -135,8 +135,8 @@ for (const master of [false, true]) {
   });
 }
 
-systemTest("an embedded query has the time limit, also with a token or with guardQueries: false", async () => {
-  await using node = await runNode({ temporary: true, machine: Bank, guardQueries: false, log() {} });
+systemTest("an embedded query has the time limit, also with a token", async () => {
+  await using node = await runNode({ temporary: true, machine: Bank, log() {} });
   const bank = node.client.connect(Bank);
   const atLeast = await tokenOf(node.client);
   assertEquals((await settled(bank.ask("balance", "endless"))).code, "overlong");
