@@ -1,6 +1,7 @@
 // Keeps disk losses and removals from costing a quorum, and copies of disks within what nodes can detect.
 import type { Member } from "../../store/members.ts";
-import { decodeState, type NodeState } from "../../node/node_state.ts";
+import { decodeState, type NodeState, StateDamage } from "../../node/node_state.ts";
+import { readJournals } from "../../node/log/replay.ts";
 import { isBehind } from "../../node/membership/rollback_detector.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
 import type { Host } from "../world/host.ts";
@@ -9,17 +10,30 @@ import type { World } from "../world/world.ts";
 type MemberList = readonly Member[];
 
 /** The last state read from each disk. Most states are needed several times. */
-const decodedStates = new WeakMap<Host, { readonly text: string; readonly state: NodeState }>();
+const lastRead = new WeakMap<
+  Host,
+  { readonly text: string; readonly appends: number; readonly state: NodeState | null }
+>();
 
-/** Returns the state with which the host would start. */
+/** Returns the state with which the host would start, without its store; `null` if it has none that it can read. */
 function durableState(host: Host): NodeState | null {
-  const { disk: { durable, rotten }, owner } = host;
-  if (durable === null || rotten) return null;
-  const known = decodedStates.get(host);
-  if (known?.text === durable) return known.state;
-  const state = decodeState(durable, owner);
-  decodedStates.set(host, { text: durable, state });
+  const { disk: { durable: text, rotten }, files: { appends } } = host;
+  if (text === null || rotten) return null;
+  const known = lastRead.get(host);
+  if (known?.text === text && known.appends === appends) return known.state;
+  const state = readState(text, host);
+  lastRead.set(host, { text, appends, state });
   return state;
+}
+
+function readState(checkpoint: string, { owner, files }: Host): NodeState | null {
+  try {
+    return readJournals(decodeState(checkpoint, owner), files).state;
+  } catch (error) {
+    // A faulty host may have lost a file. That is reported when it starts.
+    if (error instanceof StateDamage) return null;
+    throw error;
+  }
 }
 
 function currentState(host: Host, world: World): NodeState | null {
@@ -73,7 +87,7 @@ export function activeMemberLists(world: World): readonly MemberList[] {
 }
 
 /**
- * Whether the disk records its own seat in the live cluster, at its address. A rolled-back or cloned disk counts as
+ * Whether the disk appends its own seat in the live cluster, at its address. A rolled-back or cloned disk counts as
  * lost.
  */
 function isSettled(host: Host, world: World): boolean {
@@ -104,7 +118,7 @@ export function isConnected(world: World, a: string, b: string): boolean {
 /** Returns the largest quorum that one voter reaches in both directions, or `null`. */
 export function connectedMajority(world: World): ReadonlySet<string> | null {
   const names = [...world.hosts.keys()];
-  // The checkpoint of a removed node may still list it as a member.
+  // The disk of a removed node may still list it as a member.
   const groups = names.filter((hub) => !world.hosts.get(hub)!.retired && isSettled(world.hosts.get(hub)!, world))
     .map((hub) => new Set(names.filter((name) => isConnected(world, hub, name))))
     .sort((a, b) => b.size - a.size);

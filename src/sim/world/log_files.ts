@@ -25,6 +25,8 @@ type File = SegmentFile | SimJournalFile;
 export class SimLogFiles implements LogFiles {
   /** The size of the disk, for the fault `disks`. */
   capacity = 10_000_000;
+  /** How many appends have ended, whole or torn. */
+  appends = 0;
   #files = new Map<string, File>();
   #removed = new Map<string, File>();
   /** The files that were meant to have a second copy. */
@@ -104,8 +106,14 @@ export class SimLogFiles implements LogFiles {
     this.disk.write({
       text,
       done: () => done(journal.copies * wholeBlocks(text.length)),
-      complete: () => journal.append(text),
-      interrupt: (random, survives) => journal.tear(text, random, survives),
+      complete: () => {
+        this.appends++;
+        journal.append(text);
+      },
+      interrupt: (random, survives) => {
+        this.appends++;
+        journal.tear(text, random, survives);
+      },
     });
     this.began();
   }
