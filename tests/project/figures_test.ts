@@ -27,7 +27,7 @@ const FIGURES: Readonly<Record<string, readonly Figure[]>> = {
   "docs/internals/storage.md": [
     ["blocks of 4,096 bytes", "node/log/frames.ts", "BLOCK_BYTES = 4096;"],
     ["reaches 16 MB", "node/sizes.ts", "journal: 16_000_000,"],
-    ["a quarter of the store's weight", "node/log/checkpoints.ts", "JOURNAL_SHARE = 1 / 4;"],
+    ["an eighth of the store's weight", "node/log/checkpoints.ts", "JOURNAL_SHARE = 1 / 8;"],
     ["up to a minute", "node/strategies/lease/lease_extension.ts", "MAX_IDLE_MS = 60_000;"],
   ],
   "paxos/README.md": [["1334 to 1336", "paxos/example.ts", '"1334,1335,1336"']],

@@ -7,10 +7,10 @@ import { segmentsOfStore, SegmentSource, totalWeight, type Weighed } from "./seg
 import type { SegmentWriter } from "./segment_writer.ts";
 
 /**
- * A journal may grow to this share of the store's weight. A smaller share would shorten restarts, which replay the
- * journal, but each write would cause more writes of checkpoints.
+ * A journal may grow to this share of the store's weight. Replaying a put costs about four times as much as loading
+ * its row, so a full journal adds half to a restart. With a smaller share, checkpoints would slow down the writes.
  */
-const JOURNAL_SHARE = 1 / 4;
+const JOURNAL_SHARE = 1 / 8;
 /** However small the disk is, a journal may grow to this share of `sizes.journal`. */
 const LEAST_JOURNAL_SHARE = 1 / 16;
 /**
@@ -148,7 +148,10 @@ export class Checkpoints {
 
   get #maxJournalBytes(): number {
     const { sizes: { journal }, state: { contents } } = this.node;
-    const wanted = Math.max(journal, JOURNAL_SHARE * contents.weight);
+    const share = JOURNAL_SHARE * contents.weight;
+    // A restart has to load new rows either way, and checkpoints must not hold up a bulk load.
+    const growth = Math.max(contents.weight - this.backlog.checkpointWeight, 0);
+    const wanted = Math.max(journal, share + Math.min(growth, share));
     return Math.max(Math.min(wanted, this.#sparePart), this.#leastJournalBytes);
   }
 

@@ -106,6 +106,24 @@ Deno.test("saves wait for a slow checkpoint a few segments at a time, and the jo
   await host.saver.close();
 });
 
+Deno.test("a journal grows to an eighth of a large store, or to a quarter if it adds keys", async () => {
+  for (const [keyOf, expected] of [[() => "k0", 1 / 8], [(count: number) => `new ${count}`, 1 / 4]] as const) {
+    const host = newHost();
+    host.sizes.segment = 1_000_000;
+    // With its header, a record takes nearly three blocks.
+    const value = "x".repeat(11_500);
+    for (let key = 0; key < 100; key++) host.apply(put(host, `k${key}`, value));
+    await host.commit();
+    let count = 0;
+    while (!host.saver.journal.isCheckpointDue) {
+      host.apply(put(host, keyOf(count++), value));
+      await host.commit();
+    }
+    const share = count * 3 * 4096 / host.state.contents.weight;
+    assert(Math.abs(share - expected) < 0.02, `${share}`);
+  }
+});
+
 Deno.test("an idle node frees the space of deleted keys", async () => {
   const host = newHost();
   for (let key = 0; key < 10; key++) host.apply(put(host, `k${key}`, "x".repeat(10_000)));
