@@ -3,7 +3,6 @@ export type { ComposedCalls } from "./calls/composed.ts";
 export type { CallErrorKind, CallFailure } from "./calls/call_error.ts";
 export type {
   Connection,
-  ConnectionOptions,
   ListedTimer,
   MachineOptions,
   MachineType,

@@ -12,12 +12,6 @@ export interface MachineOptions extends CallOptions {
   readonly version?: number | undefined;
 }
 
-/** The options of `connect`. */
-export interface ConnectionOptions extends MachineOptions {
-  /** @deprecated It has no effect. Commands keep their order, and each has its own revision. */
-  readonly batchCommands?: boolean | undefined;
-}
-
 /** The options of a query. */
 export interface QueryOptions extends MachineOptions {
   /**

@@ -11,7 +11,7 @@ import { CommandLane } from "../batching/command_batches.ts";
 import { kindOf } from "../transport/answers.ts";
 import { callErrorOf } from "./call_error.ts";
 import { type CallSender, isBuiltIn } from "./call_sender.ts";
-import type { ConnectionOptions, ListedTimer, MachineOptions, QueryOptions, TimerCalls } from "./connection.ts";
+import type { ListedTimer, MachineOptions, QueryOptions, TimerCalls } from "./connection.ts";
 import { idempotencyOptions } from "./writes.ts";
 
 const CALL_OPTIONS = ["node", "timeoutMs", "version"];
@@ -24,7 +24,7 @@ const NO_VERSION = "connect needs the version of the calls: " +
   "pass the machine, as in connect(Shop), or its version, as in connect<typeof Shop>({ version: 1 })";
 
 /** What a client reads of a machine's definition. */
-export interface MachineOutline extends Versions {
+interface MachineOutline extends Versions {
   readonly version?: number;
   readonly commands: object;
   readonly actions?: unknown;
@@ -47,7 +47,7 @@ export class MachineConnection {
   constructor(
     sender: Pick<CallSender, keyof CallSender>,
     definition: MachineOutline | undefined,
-    { version = definition && (definition.version ?? 1), batchCommands: _, ...options }: ConnectionOptions,
+    { version = definition && (definition.version ?? 1), ...options }: MachineOptions,
   ) {
     if (version === undefined) throw new TypeError(NO_VERSION);
     const mistake = versionError(version);
