@@ -12,7 +12,7 @@ const PAGE_UNITS = 100_000;
 /** More show that the point does not fit the machine, and each takes several requests to find. */
 const MAX_REFUSALS = 100;
 
-export interface RevertListener {
+interface RevertListener {
   reverted(item: Reversion): void;
   /** The item has changed since it was compared. */
   kept(item: Reversion): void;

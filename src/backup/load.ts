@@ -6,7 +6,7 @@ import type { MachineRestore } from "./machine_restore.ts";
 import { type Change, type Plan, type PlanOptions, replanChanges, WRITES } from "./plan.ts";
 import type { RestoreRange } from "./closed_range.ts";
 
-export type LoadFailure = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
+type LoadFailure = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
 
 /** Leaves space for the rest of the update. */
 const MAX_ATOMIC_BYTES = MAX_UPDATE_BYTES - 1000;

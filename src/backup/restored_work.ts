@@ -43,7 +43,7 @@ export interface WorkOptions {
 }
 
 /** How many actions of one name will run, and how many are held. A failed one counts only if it is held. */
-export type ActionCounts = { readonly name: string; runnable: number; held: number };
+type ActionCounts = { readonly name: string; runnable: number; held: number };
 
 export interface WorkCounts {
   readonly actions: readonly ActionCounts[];

@@ -21,7 +21,7 @@ import { JsonScanner } from "../system/config/json_scanner.ts";
 import { readBackup } from "./reader.ts";
 import { type RestoredWork, restoredWork } from "./restored_work.ts";
 
-export interface SavedStore extends Origin {
+interface SavedStore extends Origin {
   readonly rows: readonly Row[];
   /**
    * The given time, or else that of the archive's point or the backup's file. A backup has no field for its own.

@@ -36,7 +36,7 @@ export interface StoreCopy extends Disposable {
   items(): Iterable<Item>;
 }
 
-export interface CopyListener {
+interface CopyListener {
   readonly onProgress: OnProgress;
   /** Called when the copy starts again. */
   retrying(reason: string): void;

@@ -5,7 +5,7 @@ import type { Entry } from "../store/entry.ts";
 export const MAX_SKIP_TO: number = 2 ** 41;
 
 /** How many instances a recovery skips if its copy is already ahead of the clock. */
-export const FALLBACK_GAP: number = 10_000_000;
+const FALLBACK_GAP: number = 10_000_000;
 
 /** When the clock is at instance 0: the start of 2026, in Unix milliseconds. */
 const EPOCH_MS = 1_767_225_600_000;

@@ -47,7 +47,7 @@ export interface SyncMessage extends Typed<"sync">, Place {}
  *
  * @internal
  */
-export interface Positioned<Type extends string> extends Typed<Type> {
+interface Positioned<Type extends string> extends Typed<Type> {
   readonly instanceNumber: number;
 }
 

@@ -58,7 +58,7 @@ export const MAX_CHANGE_BYTES = 2_200_000;
 export const FULL_INSTANCE_WEIGHT = 500_000;
 
 /** The history of changes keeps at least this weight. */
-export const MIN_HISTORY_BYTES = 8_000_000;
+const MIN_HISTORY_BYTES = 8_000_000;
 
 /** Returns the weight that the history keeps for a store of this size. */
 export function historyWeightOf(storeBytes: number): number {

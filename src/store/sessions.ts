@@ -20,7 +20,7 @@ import { type Refusal, type RefusalCode, REFUSALS } from "./refusals.ts";
 
 export type * from "./session_records.ts";
 /** The limits of the session table. Only simulations change them. */
-export interface SessionLimits {
+interface SessionLimits {
   /** Up to this many sessions are kept even when idle. */
   readonly maxSessions: number;
   /** The same in bytes. */

@@ -28,7 +28,7 @@ export interface YamlScalar {
   readonly isPlain: boolean;
 }
 
-export interface YamlList {
+interface YamlList {
   readonly kind: "list";
   readonly elements: readonly YamlNode[];
 }

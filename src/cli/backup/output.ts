@@ -15,7 +15,7 @@ type Write = (text: string) => Promise<void>;
 const ABANDONED_MS = 600_000;
 
 /** The file operations that tests replace. */
-export type OutputFiles = Pick<typeof Deno, "open" | "rename">;
+type OutputFiles = Pick<typeof Deno, "open" | "rename">;
 
 /**
  * Writes a file (mode 0600, or that of a private old one), and resolves with the result of `produce` once it is

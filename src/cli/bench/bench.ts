@@ -171,7 +171,7 @@ function summarize(result: LoadResult, before: ResourceUsage[] | null, after: Re
   };
 }
 
-export interface ResourceUsage {
+interface ResourceUsage {
   /** User plus system CPU time. */
   readonly cpuMs: number;
   readonly memoryBytes: number;

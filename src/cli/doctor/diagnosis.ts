@@ -20,7 +20,7 @@ export interface NodeProbe extends Inspection {
   readonly answersUnauthenticated: boolean;
 }
 
-export interface Evidence {
+interface Evidence {
   readonly reports: readonly NodeReport[];
   readonly stateDir: string;
   readonly options: StartOptions;

@@ -20,7 +20,7 @@ import { LogDirectories, MissingDirectory } from "../../system/storage/log_direc
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { quoted } from "../shared/self.ts";
 
-export interface InspectionTarget {
+interface InspectionTarget {
   readonly name: string;
   readonly cluster: string;
   readonly address: Deno.NetAddr;

@@ -8,7 +8,7 @@ import type { GuardedCommand } from "./guarded.ts";
 /** How long to wait for an in-flight write during shutdown. */
 const LAST_WRITE_MS = 1000;
 
-export interface CandidacyOptions {
+interface CandidacyOptions {
   readonly client: ValueCalls;
   readonly key: string;
   readonly contender: Contender;

@@ -7,7 +7,7 @@ import { selfCommand } from "../shared/self.ts";
 import type { Lease } from "../../client/leases/election.ts";
 
 /** Variables added to the command's inherited environment. */
-export type CommandEnvironment = Readonly<Record<`PAXOS_${string}`, string>>;
+type CommandEnvironment = Readonly<Record<`PAXOS_${string}`, string>>;
 
 export interface CommandLimits {
   /** How long the command may run; `null` for no limit. */

@@ -63,7 +63,7 @@ function labelOf(event: StoryEvent): string {
   return `${event.node} <- ${event.from}  ${event.label}${event.isLost ? " is LOST" : ""}`;
 }
 
-export interface Submission {
+interface Submission {
   /** The name of the exercise, or "all". */
   readonly exercise: string;
   readonly files: readonly string[];

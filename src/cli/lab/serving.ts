@@ -10,7 +10,7 @@ import { loadPage, type PageFiles } from "./page.ts";
 /** Serves the list of attached nodes and their events. */
 const LIVE = "/live";
 
-export interface ServedLab {
+interface ServedLab {
   /** Ends with a slash. */
   readonly url: string;
   readonly close: () => Promise<void>;

@@ -31,7 +31,7 @@ export interface FoundFile extends StoredFile {
   readonly segments: LogDirectories;
 }
 
-export interface FoundBackup extends Survivor, Disposable {
+interface FoundBackup extends Survivor, Disposable {
   readonly path: string;
   readonly work: WorkCounts | undefined;
 }

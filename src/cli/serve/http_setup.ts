@@ -29,7 +29,7 @@ export const HTTP_OPTIONS = {
   "metrics ADDRESS": "serve only /metrics and the health checks on PORT or HOST:PORT, without TLS or a token",
 } as const;
 
-export type HttpFlags = Given<{ options: typeof HTTP_OPTIONS }>;
+type HttpFlags = Given<{ options: typeof HTTP_OPTIONS }>;
 
 function checkCombination(given: HttpFlags): void {
   for (const flag of ["token", "tokens", "cert", "key", "host", "audit", "relative-links"] as const) {
@@ -44,7 +44,7 @@ function checkCombination(given: HttpFlags): void {
 const POLL_MS = 500;
 const NO_CREDENTIALS = { tokens: null, certificateExpiresMs: null, warnings: [] };
 
-export interface HttpSetup {
+interface HttpSetup {
   /** The port of `--http`. */
   readonly port: number | undefined;
   /** The node's log, which also feeds `/events`. */

@@ -76,16 +76,16 @@ export class SurplusArgument extends UsageError {
 }
 
 /** Removes the `?` or `...` from a parameter. */
-export type ParameterName<P extends string> = P extends
+type ParameterName<P extends string> = P extends
   `-- ${infer Name}...?` | `-- ${infer Name}...` | `${infer Name}...` | `${infer Name}?` ? Name
   : P;
-export type ParameterValue<P extends string> = P extends `${string}...` | `${string}...?` ? readonly string[]
+type ParameterValue<P extends string> = P extends `${string}...` | `${string}...?` ? readonly string[]
   : P extends `${string}?` ? string | undefined
   : string;
 /** Removes the value placeholder from an option. */
-export type OptionName<O extends string> = O extends `${infer Name} ${string}` ? Name : O;
+type OptionName<O extends string> = O extends `${infer Name} ${string}` ? Name : O;
 /** The names of the options whose values are lists. */
-export type Repeatable<S> = S extends { readonly repeatable: readonly (infer Name)[] } ? Name : never;
+type Repeatable<S> = S extends { readonly repeatable: readonly (infer Name)[] } ? Name : never;
 
 /** The parsed arguments, such as `given.NODE` and `given.timeout`. Values stay strings. */
 export type Given<S extends Syntax> =

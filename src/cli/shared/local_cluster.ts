@@ -8,7 +8,7 @@ import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { linesOf, signalChild } from "./child.ts";
 import { selfCommand } from "./self.ts";
 
-export interface LocalOptions {
+interface LocalOptions {
   /** The number of nodes. Their names are A, B, C and so on. */
   readonly count: number;
   readonly serveArgs?: readonly string[];

@@ -34,7 +34,7 @@ const EXECUTABLE = Deno.execPath();
 
 export const IS_UNDER_NPX: boolean = /[/\\]_npx[/\\]/.test(EXECUTABLE);
 
-export interface SelfCommand {
+interface SelfCommand {
   readonly command: string;
   readonly args: readonly string[];
 }

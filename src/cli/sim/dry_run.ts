@@ -23,7 +23,7 @@ const ROUNDS = [...Array<number>(10).fill(MIN_ROUND), 1_800];
 const MAX_SHRINK_ATTEMPTS = 400;
 const OLD_CALL_HINT = "A command with @ comes from the deployed file: if it has changed, convert it in calls.";
 
-export interface DryRunResult {
+interface DryRunResult {
   readonly mistake: Failure | null;
   /** Whether the failing commands were guessed, so that real clients might never send them. */
   readonly isGuessed: boolean;

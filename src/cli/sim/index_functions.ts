@@ -22,7 +22,7 @@ export const OLD_ITEM_RULE =
   "An index function must accept the items of the deployed file: if their shape has changed, " +
   "add a migration in a new version, because scans would miss an item for which the function returns undefined";
 
-export type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
+type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;
 
 /** Returns a function that looks for an index that is impure, throws or loops, in successive states, given as JSON. */
 export function indexFunctionCheck(machine: Replicable): (state: string, rule?: string) => IndexMistake | null {

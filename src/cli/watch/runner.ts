@@ -8,7 +8,7 @@ import type { Handler } from "./handler.ts";
 /** `instanceNumber` is `null` if the key was never set. */
 type Version = Pick<GetOutcome & { outcome: "value" }, "value" | "instanceNumber">;
 
-export interface RunnerOptions {
+interface RunnerOptions {
   readonly client: Pick<PaxosClient, "get" | "watch" | "outages">;
   readonly handler: Handler;
   readonly node: string | undefined;

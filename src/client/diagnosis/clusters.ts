@@ -6,7 +6,7 @@ import { type Answer, answersOf, diagnosticsOf, type NodeReport } from "./report
 /** The responding nodes of one cluster, the one that is furthest ahead first. */
 type Cluster = readonly [Answer & { readonly clusterId?: string }, ...Answer[]];
 
-export interface Split {
+interface Split {
   /** One line for each cluster. */
   readonly lines: readonly string[];
   readonly text: string;

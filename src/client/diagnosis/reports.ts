@@ -94,7 +94,7 @@ export function programOf(name: string, reports: readonly NodeReport[]): string 
 }
 
 /** A link that drops messages in one direction. */
-export interface BrokenLink {
+interface BrokenLink {
   readonly from: string;
   readonly to: string;
 }

@@ -7,7 +7,7 @@ import { formatRecord, type JobRecord, type RunId } from "./record.ts";
 /** Delay before retrying a read or write that timed out. */
 const RETRY_MS = 1000;
 
-export interface FinishedRun extends Pick<JobOptions, "name" | "retries" | "log"> {
+interface FinishedRun extends Pick<JobOptions, "name" | "retries" | "log"> {
   readonly run: RunId;
   readonly claim: Claim;
   /** Whether another host should retry the run. */

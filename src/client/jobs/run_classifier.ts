@@ -25,7 +25,7 @@ const CLOCK_SKEW_MS = 60_000;
 /** A new run is rounded up to a second, after the time that its first read took. */
 const ROUNDING_MS = 2000;
 
-export interface ClassifierOptions {
+interface ClassifierOptions {
   /** Invocations within this interval share one run. */
   readonly onceMs: number;
   /** Whether another host retries the command if it fails or its host dies. */
@@ -35,7 +35,7 @@ export interface ClassifierOptions {
 }
 
 /** What the stored job record means for this invocation. */
-export type RunStatus =
+type RunStatus =
   /** Another host holds the job, though it may be dead. `isOurs`: it is the run this invocation was started for. */
   | { readonly kind: "busy"; readonly isOurs: boolean }
   /** The job may be claimed, to retry the run due at `dueMs` or, if that is `null`, for a new run. */

@@ -74,7 +74,7 @@ export const SURVEY_MS = 2000;
 /** How often a client in use refreshes the members' addresses without a reason for doubt. */
 const REFRESH_MS = 30_000;
 
-export interface TrackerOptions {
+interface TrackerOptions {
   readonly nodes: NodeList;
   /** Returns the currently configured addresses. */
   readonly locate: (() => Readonly<Record<string, NodeAddress>>) | undefined;

@@ -21,7 +21,7 @@ interface Step {
 }
 
 /** A line, found by a part of its text within a method. */
-export interface CodeLine {
+interface CodeLine {
   readonly method: string;
   readonly text: string;
   readonly isRunBy: (step: Step) => boolean;

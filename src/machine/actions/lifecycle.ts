@@ -158,7 +158,7 @@ export function releaseHold(keys: Keys, action: Action, now: number): void {
  * The action keeps its ID. If an attempt has begun, the action becomes due now with all its attempts. Otherwise it
  * keeps its due time.
  */
-export function renameAction(keys: Keys, action: Action, now: number, call: Action["call"]): void {
+function renameAction(keys: Keys, action: Action, now: number, call: Action["call"]): void {
   const hasBegun = action.state !== "pending" || action.left < action.attempts;
   const restart = { state: "pending", at: now, left: action.attempts, token: nextToken(action, now) } as const;
   updateAction(keys, action, { call, ...(hasBegun && restart) });

@@ -25,7 +25,7 @@ export type ActionState = typeof STATES[number];
 /** Lapsed claims come first, so that a backlog does not add to their delay. */
 export const CLAIMABLE_STATES: readonly ActionState[] = ["suspect", "running", "pending"];
 
-export interface ActionRecord {
+interface ActionRecord {
   /** `[NAME, ARGUMENT, { version }]`, as in a timer that states its version. */
   readonly call: readonly [name: string, ...rest: unknown[]];
   readonly state: ActionState;

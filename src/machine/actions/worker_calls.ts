@@ -209,15 +209,15 @@ function resultTimer(command: unknown[] | undefined, version: number): string | 
 type Reference = ClaimAnswer & { readonly shared: readonly [name: string, token: string, version: number] };
 
 /** Returns whether the stored call is meant for this version, so that a worker needs no conversion. */
-export function isStoredFor({ call }: Action, version: number): boolean {
+function isStoredFor({ call }: Action, version: number): boolean {
   return Object(call[2]).version === version;
 }
 
-export function storedArgument({ call }: Action): unknown {
+function storedArgument({ call }: Action): unknown {
   return Object(call[2]).omitted ? undefined : call[1];
 }
 
-export function byReference(answer: ClaimAnswer, ...shared: Reference["shared"]): Reference {
+function byReference(answer: ClaimAnswer, ...shared: Reference["shared"]): Reference {
   return { shared, ...answer, actions: [] };
 }
 

@@ -205,16 +205,16 @@ function encodeCall(call: readonly unknown[]): string {
 /** A node counts the client's session as part of a command. This one is a little longer than a real one. */
 const SESSION = "x".repeat(80);
 
-export function checkCommand(value: string): void {
+function checkCommand(value: string): void {
   checkSize("command", { value, session: SESSION }, "split its argument");
 }
 
-export function checkQuery(query: string): void {
+function checkQuery(query: string): void {
   const problem = queryTooLong(query);
   if (problem !== null) throw new Error(problem);
 }
 
-export function checkAnswer(answer: string | null): void {
+function checkAnswer(answer: string | null): void {
   checkSize("answer", answer, "return it in pages");
 }
 

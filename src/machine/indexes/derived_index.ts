@@ -258,7 +258,7 @@ function bytesOf(text: IndexEntry): number {
  * Tracks the keys of a unique index that several items have. `set` refuses such an item, but an index may become unique
  * later, or a restore may bring one.
  */
-export class Duplicates {
+class Duplicates {
   readonly #keys = new Set<string>();
 
   constructor(private readonly entries: IndexEntries, private readonly index: IndexFunction) {}

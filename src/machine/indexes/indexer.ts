@@ -222,12 +222,12 @@ function hasWork(index: DerivedIndex): boolean {
 /** No further item starts after this time. Committing the slice takes about as long again. */
 const SLICE_MS = 10;
 
-export type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[]; repaired?: string | undefined }>;
+type IndexBatch = Readonly<{ index: DerivedIndex; items: readonly DueItem[]; repaired?: string | undefined }>;
 /** The item at which a slice has stopped, because it has exceeded the time limit, or has crashed the process before. */
 export type Culprit = Readonly<{ index: DerivedIndex; key: string; cause: "overlong" | "fatal" }>;
 
 /** Computes entries with the protections that calls have: a time limit, and the guard's record of crashes. */
-export function computeSlice(
+function computeSlice(
   batches: readonly IndexBatch[],
   limitMs: number,
   timeLimit: TimeLimit,

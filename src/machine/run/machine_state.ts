@@ -21,11 +21,11 @@ import type { ReadSet } from "./queries/read_set.ts";
  * and must be neither served nor saved. The host sets `interrupted` when it notices. A step that completes leaves
  * `undefined`.
  */
-export type StepStatus = "running" | "interrupted" | undefined;
+type StepStatus = "running" | "interrupted" | undefined;
 
 type StateOptions = Readonly<{ createMachine?: () => Replicable; maxSessions?: number; sourceHash?: number }>;
 
-export const INTERRUPTED_STEP = "the node was interrupted in the middle of a step: start it again";
+const INTERRUPTED_STEP = "the node was interrupted in the middle of a step: start it again";
 
 /**
  * The replicated state, together with this node's code for it and what that derives from the rows.

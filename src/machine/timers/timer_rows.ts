@@ -86,7 +86,7 @@ export function timelessKey(key: string): string {
 }
 
 /** Returns the key that a timer has once it has failed. */
-export function failedKeyOf(id: string): string {
+function failedKeyOf(id: string): string {
   return (actionOfResult(id) === null ? FAILED_PREFIX : KEPT_PREFIX) + id;
 }
 

@@ -27,7 +27,7 @@ export function refuseUntilReceived(node: ServingNode, requester: Requester): bo
   return true;
 }
 
-export function whyUnavailable(node: ServingNode): string | null {
+function whyUnavailable(node: ServingNode): string | null {
   return node.replication.stateChecksums.verdict ?? whyEmpty(node);
 }
 

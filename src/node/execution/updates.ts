@@ -12,7 +12,7 @@ const BAD_BATCH = `a batch has the value ${batchCommand("ANY_ID")}, a session, a
 const BATCH_VALUE = /^\["\.batch","\w{1,16}"\]$/;
 
 /** A full store must block no lock and no election. */
-export const LOCK_POLICY: Policy = { reserveBytes: LEASED_RESERVE_BYTES, reserveKeys: RESERVED_KEYS };
+const LOCK_POLICY: Policy = { reserveBytes: LEASED_RESERVE_BYTES, reserveKeys: RESERVED_KEYS };
 
 /** Returns the update, or why it is invalid. Beside a state machine, a plain value without a key is a command. */
 export function updateOf(given: ClientUpdate, hasMachine: boolean, token?: string): Update | RefusedResult {

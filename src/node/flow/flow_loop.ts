@@ -19,7 +19,7 @@ const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map<TimerName, 
   ["fetch", "slice"],
 ]);
 
-export interface FlowOptions extends Pick<FlowHost, "sizeOf" | "report"> {
+interface FlowOptions extends Pick<FlowHost, "sizeOf" | "report"> {
   readonly flowClass?: typeof FlowControl;
 }
 

@@ -64,7 +64,7 @@ const TRIM_UNITS = 16;
 type Range = readonly [from: number, to: number];
 
 /** A text on its way to one peer. */
-export interface Stream {
+interface Stream {
   readonly id: string;
   readonly kind: StreamKind;
   readonly text: string;

@@ -34,7 +34,7 @@ export interface Header {
   readonly checksum: number;
 }
 
-export interface FrameOptions {
+interface FrameOptions {
   readonly save?: number;
   readonly copies: number;
   /** Returns the size of a frame that needs this many bytes. */

@@ -28,7 +28,7 @@ import type { RollbackDetector } from "./rollback_detector.ts";
 import type { Poll, Polls } from "./polls.ts";
 
 /** Whether a node votes, or why it does not. */
-export type VoterStatus =
+type VoterStatus =
   /**
    * Restarted, and waiting for its peers to confirm that its state file was not rolled back or copied. Or outvoted: its
    * state differs from a majority's.

@@ -7,7 +7,7 @@ import { revisionOf, type Step } from "../../store/steps.ts";
 import type { Store } from "../../store/store.ts";
 
 /** The keys that a client's own write may read or change, whatever the state is. */
-export interface Footprint {
+interface Footprint {
   readonly keys: readonly string[];
   /** Those of `keys` that it may set or delete. It only checks the others. */
   readonly written: readonly string[];

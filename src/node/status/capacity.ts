@@ -129,7 +129,7 @@ export function isUsedOtherwise({ resource, limitBytes }: CapacityReport, usage:
   return (resource === "memory" || resource === "heap") && dataBytesIn(resource, size) < MINOR_SHARE * limitBytes;
 }
 
-export interface ConnectionMemory {
+interface ConnectionMemory {
   /** What HTTP connections may take now. */
   readonly bytes: number;
   /** What the host has beyond the estimate for a full store; 0 if that is unknown. */
@@ -167,7 +167,7 @@ function report(resource: string, limit: number, now: number, full: number, isNe
 }
 
 /** A resource that does not suffice for the quota. */
-export interface Shortage {
+interface Shortage {
   readonly resource: string;
   /** Whether the store already needs nearly all of it. */
   readonly isNear: boolean;

@@ -116,7 +116,7 @@ interface TimerFinding {
 }
 
 /** Failures are only a notice, because a machine may let its timers fail on purpose. */
-export function timerFindings(report: TimerReport): TimerFinding[] {
+function timerFindings(report: TimerReport): TimerFinding[] {
   const { failed, failedActions = 0, actionNames = 0, dropped, names, waiting, held } = report;
   const findings = waiting.map(({ name, reason }): TimerFinding => {
     if (reason === "no_worker") {

@@ -244,7 +244,7 @@ const MEMBER_BYTES = 560;
  * Returns the answer to a `BRIEF_ID`. What only the format requires is empty. It has either the members or what
  * the cluster supports, because both would not fit.
  */
-export function briefStatus(status: StatusResult, listsMembers: boolean, clockMs?: number): StatusResult {
+function briefStatus(status: StatusResult, listsMembers: boolean, clockMs?: number): StatusResult {
   const { result, nodeInstanceNumber, pid, uptimeMs, votes, rules } = status;
   const { mode, master, leaseRemainingMs, leaseWaitMs, usage, machine, transfer, takesBatches } = status;
   const brief = {

@@ -7,7 +7,7 @@ import type { BaseChain } from "../chain/chain.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** The state of a `StableProposer` as plain data. */
-export interface StableProposerState<V> extends ProposerState<V> {
+interface StableProposerState<V> extends ProposerState<V> {
   /** Whether the proposer reuses promises from an earlier instance. */
   readonly continued: boolean;
   /** Whether it has seen a higher ID than its own. */

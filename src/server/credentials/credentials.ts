@@ -14,7 +14,7 @@ import { certificateFormat, type DatedCertificate, expiryWarning } from "./certi
 import { CredentialFile, type CredentialFormat, type ReloadLog } from "./credential_file.ts";
 import { hashOf, parseTokens, readTokensText } from "./token_file.ts";
 
-export type CredentialFlags =
+type CredentialFlags =
   & Readonly<Partial<Record<"http" | `http-${"token" | "tokens" | "cert" | "key"}`, string | undefined>>>
   & { readonly "http-fixed-cert"?: boolean; readonly hasSecret?: boolean };
 

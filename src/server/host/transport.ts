@@ -40,7 +40,7 @@ export interface Origin {
   readonly protection: Protection;
 }
 
-export interface TransportEvents {
+interface TransportEvents {
   /** `connection` is `null` for a datagram. The bytes are only valid during the call. */
   readonly received: (bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null) => void;
   /** A client has sent an oversized line. */

@@ -82,7 +82,7 @@ export function directCondition({ match, noneMatch }: Conditions): Condition | n
   return instance === undefined ? null : { expectInstance: Number(instance) };
 }
 
-export interface CurrentValue {
+interface CurrentValue {
   /** `null` if there is none. */
   readonly value: Body | null;
   /** The instance that chose it, if the state machine knows. */

@@ -11,7 +11,7 @@ const PING_MS = 10_000;
 const QUORUM_LOST = { change: "quorum_lost", text: "quorum lost: this stream may miss decisions" };
 const QUORUM_REGAINED = { change: "quorum_regained", text: "quorum regained" };
 
-export interface Audience {
+interface Audience {
   /** Whether the reader may read every key. */
   readonly hasValues: boolean;
   /** Calls `end` when the reader loses its rights or its place. Returns what to call when it has left. */

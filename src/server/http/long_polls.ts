@@ -13,7 +13,7 @@ const MAX_READS = 512;
 /** Maximum number of concurrent reads with one ID. Further callers share the next one. */
 const MAX_SAME_READS = 4;
 
-export interface LongPoll<T> extends Target, Requester {
+interface LongPoll<T> extends Target, Requester {
   /** The first instance of interest. Without it, the poll begins with a read. */
   readonly from?: number;
   /** Whether the client has asked for this node's copy, which needs no quorum. */

@@ -16,7 +16,7 @@ export function metricsType(accept: string | null): string {
   return accept?.includes("application/openmetrics-text") ? OPEN_METRICS : CLASSIC;
 }
 
-export interface MetricSources {
+interface MetricSources {
   readonly name: string;
   /** `null` if the node did not respond, in which case the gauges are omitted. */
   readonly status: StatusResult | null;

@@ -69,7 +69,7 @@ export interface KeyQuery<View> {
   readonly whenTooLarge?: View;
 }
 
-export interface Rendered<View> {
+interface Rendered<View> {
   readonly outcome: "value";
   readonly revision: number;
   readonly nodeInstanceNumber: number;

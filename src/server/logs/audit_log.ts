@@ -5,7 +5,7 @@ import type { SystemTimers } from "../../system/platform/timers.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { LogBudget } from "./log_budget.ts";
 
-export interface AuditLog {
+interface AuditLog {
   readonly add: Audit;
   /** Reports what was left out, and stops the timer. */
   readonly close: () => void;

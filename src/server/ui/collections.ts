@@ -13,7 +13,7 @@ const CELL_LENGTH = 60;
 
 type Collection = Readonly<{ name: string; count: number }>;
 type Entry = Readonly<{ key: string; value: string | null }>;
-export type ItemPlace = Readonly<Record<"collection" | "search" | "after", string | null>>;
+type ItemPlace = Readonly<Record<"collection" | "search" | "after", string | null>>;
 
 export class CollectionBrowser {
   #selected: string | null = null;

@@ -8,7 +8,7 @@ import { commandToCopy, duration, link, note, Panel, shortened, table, visible }
 const PAGE_ROWS = 25;
 const STATES: readonly string[] = ["pending", "waiting", "running", "failed", "held"];
 
-export type TimerPlace = Readonly<Record<"kind" | "name" | "state" | "from", string | null>>;
+type TimerPlace = Readonly<Record<"kind" | "name" | "state" | "from", string | null>>;
 
 export class TimerList {
   readonly panel: Panel = new Panel("timers");

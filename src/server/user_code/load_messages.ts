@@ -6,7 +6,7 @@ import { quoted } from "../../system/platform/shell.ts";
 import { relativeImports } from "../host/source_hash.ts";
 import { linesOf, type Place, placeAt } from "./user_sources.ts";
 
-export interface LoadMessage {
+interface LoadMessage {
   readonly reason: string;
   /** Where the mistake is, if the message says so. */
   readonly place: Place | null;

@@ -76,7 +76,7 @@ export function isOurFault(error: unknown, path: string): boolean {
 }
 
 /** What `withoutRealTime` forbids besides timers. */
-export interface RealTimeOptions {
+interface RealTimeOptions {
   /** Whether `Date.now()`, `new Date()`, `performance.now()`, `Math.random()` and the like throw too. */
   readonly clocksAndRandom?: boolean;
 }

@@ -41,7 +41,7 @@ export interface CompareAndSetOperation extends KeyedOperation {
 export type ClientOperation = WriteOperation | ReadOperation | CompareAndSetOperation;
 
 /** The update was applied. */
-export interface ChosenOutcome {
+interface ChosenOutcome {
   /** The kind of outcome. */
   readonly type: "chosen";
   /** The instance of the update, if it is known. */
@@ -52,13 +52,13 @@ export interface ChosenOutcome {
  * The update was not and will not be applied. For a compare-and-set this means that the condition did not hold. Leave
  * out updates that were refused for another reason.
  */
-export interface NotChosenOutcome {
+interface NotChosenOutcome {
   /** The kind of outcome. */
   readonly type: "not_chosen";
 }
 
 /** The result of a read. */
-export interface ReadOutcome {
+interface ReadOutcome {
   /** The kind of outcome. */
   readonly type: "ok";
   /** The value. */
@@ -68,7 +68,7 @@ export interface ReadOutcome {
 }
 
 /** There was no answer. An update may be applied at any later time, or never. */
-export interface UnknownOutcome {
+interface UnknownOutcome {
   /** The kind of outcome. */
   readonly type: "unknown";
 }

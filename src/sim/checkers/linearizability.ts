@@ -11,7 +11,7 @@ import { describeOperation, type History, type RecordedOperation } from "./histo
 import { couldExplain, precedes, search, seesOneValue, type Step, toSteps } from "./linearizability_search.ts";
 
 /** The history has no valid linearization. */
-export interface LinearizabilityViolation {
+interface LinearizabilityViolation {
   readonly verdict: "VIOLATION";
   /**
    * The broken rule. `order`: no order explains all answers. `instances`: a later operation reports an earlier
@@ -31,7 +31,7 @@ export interface LinearizabilityViolation {
   readonly part: History;
 }
 
-export type LinearizabilityVerdict =
+type LinearizabilityVerdict =
   /** The history has a valid linearization. */
   | { readonly verdict: "LINEARIZABLE" }
   | LinearizabilityViolation

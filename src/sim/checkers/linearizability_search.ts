@@ -94,7 +94,7 @@ function findInconsistency({ call, return: end, operation, outcome }: RecordedOp
   return 'a read ends with "ok" or "unknown", an update with "chosen", "not_chosen" or "unknown"';
 }
 
-export interface SearchResult {
+interface SearchResult {
   /** Whether a linearization was found, none exists, or the bound was reached first. */
   readonly found: "yes" | "no" | "unknown";
   /** The states of (operations that took effect, value of the register) that were visited. */

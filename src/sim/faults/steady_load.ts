@@ -11,7 +11,7 @@ const REQUESTS = 70;
 const INTERVAL_MS = 2;
 
 /** A request that is built when it is due. */
-export interface SteadyRequest {
+interface SteadyRequest {
   readonly node: string;
   readonly id: string;
   readonly writes: boolean;

@@ -3,7 +3,7 @@ import type { Plan } from "./model.ts";
 import { PLANS } from "./models.ts";
 
 /** The model in which a bug is found. */
-export interface GalleryEntry {
+interface GalleryEntry {
   readonly bug: string;
   readonly plan: string;
   readonly nodes: number;

@@ -18,7 +18,7 @@ export interface TransitionDetails {
 }
 
 /** The local state of one host, including every message it has sent. */
-export interface LocalState {
+interface LocalState {
   readonly node: number;
   readonly state: HostState;
   /** The sorted IDs of the moves that deliver this host's messages. */

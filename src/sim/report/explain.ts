@@ -20,7 +20,7 @@ import { TRACE_FORMAT } from "./trace.ts";
 import { getOrInsert } from "../world/get_or_insert.ts";
 
 /** What a trace says about an instance. */
-export type TracedDecision =
+type TracedDecision =
   | { readonly kind: "decided"; readonly members: readonly string[]; readonly decision: Decision }
   /** The instance is not decided, or was decided by a single member. `reached` is the highest instance in the trace. */
   | { readonly kind: "undecided"; readonly reached: number }

@@ -57,7 +57,7 @@ export interface Divergence {
 }
 
 /** The result of replaying a counterexample without the planted bug. */
-export interface ControlVerdict {
+interface ControlVerdict {
   /** The violation, if there is one. */
   readonly violation: Violation | null;
   /** The first difference; `null` if there is none. */

@@ -128,7 +128,7 @@ function bestMatch(waiting: readonly Sent[], { text, sentBy }: Letter): number {
 }
 
 /** The result of a replay. */
-export interface ReplayResult {
+interface ReplayResult {
   /** The broken rule, if any. */
   readonly violation: Violation | null;
   /** The schedule as it was played, up to the violation. */

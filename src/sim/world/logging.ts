@@ -18,7 +18,7 @@ export interface Logging {
 }
 
 /** A history weight that no storm reaches. */
-export const UNLIMITED_WEIGHT = 100_000_000;
+const UNLIMITED_WEIGHT = 100_000_000;
 
 /** The thresholds of a server. A schedule is saved as JSON, so none may be infinite. */
 export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: UNLIMITED_WEIGHT } };

@@ -31,6 +31,7 @@ import type { ClosedRange } from "../operations.ts";
 export class Contents {
   readonly rows: Table<Row>;
   readonly leases: Table<StoredLease>;
+  readonly history: History = new History();
   readonly keysByLease: Groups<string> = new Groups();
   /** The ended lease that delays each key. */
   readonly delays: Groups<string> = new Groups();
@@ -52,8 +53,7 @@ export class Contents {
    */
   observer: ((item: Row | StoredLease, bytes: number) => void) | null = null;
 
-  /** Only sorted contents have a digest. */
-  constructor(readonly history: History = new History()) {
+  constructor() {
     this.rows = new Table<Row>((row) => row[0], (row, sign) => this.#accountRow(row, sign), rowHash);
     this.leases = new Table<StoredLease>(({ id }) => id, (lease, sign) => this.#accountLease(lease, sign), leaseHash);
   }
@@ -178,16 +178,12 @@ export class Contents {
   }
 
   /** Returns the page at a cursor, and its weight. That exceeds `maxWeight` only if the page has a single item. */
-  page(
-    cursor: Cursor,
-    maxWeight: number,
-    bytesOf: (item: Change) => number = changeBytes,
-  ): readonly [page: Page, weight: number] {
+  page(cursor: Cursor, maxWeight: number): readonly [page: Page, weight: number] {
     const rows: Row[] = [];
     const leases: StoredLease[] = [];
     let weight = 0;
     const fits = (item: Change) => {
-      const more = bytesOf(item) + OVERHEAD_BYTES;
+      const more = changeBytes(item) + OVERHEAD_BYTES;
       if (weight > 0 && weight + more > maxWeight) return false;
       weight += more;
       return true;

@@ -25,7 +25,7 @@ const RESERVED_DESCRIPTORS = 64;
 /** Timeout for a connection's first valid line, and for completing a partial line. */
 const LINE_TIMEOUT_MS = 10_000;
 
-export interface ConnectionListenerOptions extends ConnectionEvents {
+interface ConnectionListenerOptions extends ConnectionEvents {
   /** Returns whether loopback connections count as verified from the start, because no secret is required. */
   readonly trustsLoopback: () => boolean;
   /** Called when connections are closed or refused because there are too many. */

@@ -29,7 +29,7 @@ export interface Origin {
   readonly since?: number;
 }
 
-export interface DescendantsOptions extends Origin {
+interface DescendantsOptions extends Origin {
   readonly terminal: { note(text: string): void };
   /** Whether the command ran under a lease that has ended. */
   readonly hasLostLease?: () => boolean;

@@ -26,7 +26,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** The parsed, not yet authenticated header of an encrypted message. */
-export interface EncryptedHeader {
+interface EncryptedHeader {
   readonly cipher: Cipher;
   /** The claimed sender. */
   readonly sender: string;

@@ -36,7 +36,7 @@ export function segmentOfRows(rows: readonly Row[]): Segment {
 const UNFINISHED = "recovering";
 
 /** The only member of the new cluster. The others join it with empty disks. */
-export interface FirstMember {
+interface FirstMember {
   readonly name: string;
   /** Its address as `HOST:PORT`, exactly as configured. */
   readonly address: string;
@@ -93,7 +93,7 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   };
 }
 
-export interface StateFiles {
+interface StateFiles {
   readonly stateDir: string;
   readonly cluster: string;
   /** The node that gets the new state. */

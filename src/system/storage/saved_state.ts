@@ -8,18 +8,14 @@ import { damageError, decodeStateFile, REAL_HOST } from "./state_store.ts";
 
 /**
  * Reads a state file and its journals without locking or changing them; `null` if it does not exist. `state` is that of
- * `readJournals`. Throws `StateDamage` if it is unusable or does not belong to `expected`, and an error if it is
- * unreadable.
+ * `readJournals`. Throws `StateDamage` if it is unusable, and an error if it is unreadable.
  */
-export function readState(
-  path: string,
-  expected?: Owner,
-): { state: NodeState; checkpoint: NodeState; owner: Owner } | null {
+export function readState(path: string): { state: NodeState; checkpoint: NodeState; owner: Owner } | null {
   const bytes = absentAsNull(() => REAL_HOST.files.readFileSync(path));
   if (bytes === null) return null;
   const text = decodeStateFile(bytes);
   if (text === null) throw new StateDamage("damaged", "none of its copies has the right checksum");
-  const owner = expected ?? ownerOf(text);
+  const owner = ownerOf(text);
   const checkpoint = decodeState(text, owner);
   return { state: readJournals(checkpoint, new LogDirectories(path)).state, checkpoint, owner };
 }

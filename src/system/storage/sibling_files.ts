@@ -17,7 +17,7 @@ import {
 import { readState } from "./saved_state.ts";
 import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
-export interface SiblingOptions {
+interface SiblingOptions {
   readonly stateDir: string;
   readonly cluster: string;
   /** The initial members, with their addresses. */

@@ -9,7 +9,7 @@ export interface Cell {
   readonly drink: string | null;
 }
 
-export interface Chains {
+interface Chains {
   /** Such as "@2", or "@3–9" for several renewals of a lease. */
   readonly headings: readonly string[];
   readonly rows: readonly { readonly name: string; readonly cells: readonly Cell[]; readonly status: string }[];

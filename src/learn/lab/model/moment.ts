@@ -47,13 +47,13 @@ export interface DiskView {
   readonly writing: string | null;
 }
 
-export interface LeaseBar {
+interface LeaseBar {
   /** The remaining fraction of the master's lease. */
   readonly left: number;
 }
 
 /** The lease that binds a node: its own while it is master, or one that keeps it from voting for others. */
-export interface KnownLease {
+interface KnownLease {
   readonly holder: string;
   /** How much longer it lasts for this node. */
   readonly leftMs: number;

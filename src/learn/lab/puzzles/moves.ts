@@ -3,7 +3,7 @@
 /** The messages that can be delivered, in the order of an attempt. */
 export const MESSAGE_TYPES = ["prepare", "promise", "accept", "accepted", "nack"] as const;
 
-export type MessageType = typeof MESSAGE_TYPES[number];
+type MessageType = typeof MESSAGE_TYPES[number];
 
 /** A move in a puzzle. `side` says which of the two outer nodes, A or C, it concerns. */
 export type Move =

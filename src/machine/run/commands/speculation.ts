@@ -26,7 +26,7 @@ import { Overlay } from "./overlay.ts";
 export type PageLimits = Readonly<{ ms: number; writes: number; bytes: number }>;
 
 /** What is known about an entry before its calls run. */
-export interface Outlook {
+interface Outlook {
   /** Its cluster time. */
   readonly now: number;
   /** Whether it has a migration's page. */

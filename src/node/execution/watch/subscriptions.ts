@@ -14,7 +14,7 @@ export function matches({ key, prefix }: Target, changed: string): boolean {
   return (prefix ? changed.startsWith(key) : changed === key) && changed !== RESTORES_KEY;
 }
 
-export interface Subscription<Result = unknown> {
+interface Subscription<Result = unknown> {
   readonly target: Target;
   /** The first instance of interest. */
   readonly from: number;

@@ -11,7 +11,7 @@ const ANYBODY: Token = { name: null, read: [], write: [""] };
 /** The tokens of a node that has a secret, but no token file. */
 export const NO_TOKENS: TokenSource = { find: () => null, onChange: () => {} };
 
-export interface AccessRules {
+interface AccessRules {
   /**
    * Whether values may be served without TLS and a token: the address is loopback, or the option `trustsNetwork` is
    * set.

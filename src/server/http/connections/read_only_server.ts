@@ -12,7 +12,7 @@ const MAX_CONNECTIONS = 256;
 /** Longer than a long poll, and than the pause between two pings of a stream. */
 const IDLE_MS = 120_000;
 
-export interface ReadOnlyServer {
+interface ReadOnlyServer {
   readonly hostname: string;
   readonly port: number;
   /** Gives new connections the certificate, if that has changed. */

@@ -27,7 +27,7 @@ export interface ClickHandlers {
   readonly wire?: (a: string, b: string) => void;
 }
 
-export interface Emphasis {
+interface Emphasis {
   /** The things to highlight. */
   readonly ring?: readonly string[];
   /** The nodes whose state is hidden. */
