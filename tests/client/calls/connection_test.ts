@@ -143,6 +143,7 @@ systemTest("a connection to an embedded node returns answers and throws CallErro
     }
     assertThrows(() => node.client.connect({ version: "1.4.0" as never }), TypeError, "a whole number");
     assertThrows(() => node.client.connect(Shop, { version: 0 }), TypeError, "a whole number");
+    assertThrows(() => node.client.connect(Shop, { batchCommands: false } as never), TypeError, "batchCommands");
   });
 
   await test.step("a call that starts before node.stop() still completes", async () => {
