@@ -5,14 +5,14 @@ import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import { dirname } from "../../system/platform/paths.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { sleep } from "../../system/platform/steady_timers.ts";
-import { exists, readAllBlocks, removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
+import { removeIfExists, syncDirectory } from "../../system/storage/atomic_file.ts";
+import { keepDamagedFiles } from "../../system/storage/damaged_files.ts";
 import { MissingDirectory } from "../../system/storage/log_directory.ts";
 import { largeStoreOf, startError } from "../../system/storage/saved_state.ts";
-import { copyAside, decodeStateFile } from "../../system/storage/state_store.ts";
 import type { NodeLog } from "./log.ts";
 import type { StateSaver } from "./state_saver.ts";
 import { MIN_MEMBERS_TO_HEAL } from "../../node/log/checkpoints.ts";
-import { ignoreErrors, StateError } from "../../system/platform/errors.ts";
+import { StateError } from "../../system/platform/errors.ts";
 
 export interface LoadOptions {
   readonly node: ReplicatedValue;
@@ -73,23 +73,12 @@ function replaceMissingFile({ node, saver, saver: { store, owner } }: LoadOption
 /** Damage may hide a vote, so the node starts under a new storage ID, and is readmitted as after a lost disk (S6). */
 function heal(damage: StateDamage, checkpoint: NodeState | null, options: LoadOptions): NodeState {
   const { node, saver, saver: { store, owner }, log } = options;
-  // Until the node has its data again, the files of the previous healing may be the last that have it.
-  if (checkpoint?.instanceNumber !== 0) removeDamagedCopies(saver, checkpoint?.log?.directory);
-  const kept = copyAside(store, "damaged");
+  const kept = keepDamagedFiles(store, saver.files, checkpoint);
   const state = saveEmptyState(node, saver);
   const text = `the state file ${store.path} is damaged: ${damage.message}. Node ${owner.name} has kept it as ` +
     `${kept}, and gets the data from the other members, which readmit it. Check its disk`;
   log.event({ kind: "trouble", text });
   return state;
-}
-
-/** Deletes what earlier healings have kept. `inUse` is the log directory of the present state file. */
-function removeDamagedCopies({ store: { path, machine }, files }: StateSaver, inUse: string | undefined): void {
-  for (let count = 1, copy; exists(machine, copy = `${path}.damaged-${count}`); count++) {
-    const directory = ignoreErrors(() => JSON.parse(decodeStateFile(readAllBlocks(machine, copy)!)!).log.directory);
-    if (typeof directory === "string" && directory !== inUse) files.keepOnly(directory, []);
-    removeIfExists(machine, copy);
-  }
 }
 
 /** The new file says that it replaces another, or nodes that have all lost theirs could create an empty cluster. */

@@ -5,8 +5,9 @@ import { BLANK, JournalScan } from "../../node/log/journal_scan.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import { tryParse } from "../../common/json.ts";
 import { Scratch } from "../platform/bytes.ts";
+import { isNamed, osCode } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
-import { absentAsNull, closing, exists, type Machine, step } from "./atomic_file.ts";
+import { absentAsNull, closing, exists, explained, type Machine, type OpenedFile, step } from "./atomic_file.ts";
 import { bufferedReader, CODEC } from "./codec.ts";
 import { REAL_HOST } from "./state_store.ts";
 
@@ -90,10 +91,18 @@ export class LogDirectories implements LogReader {
   }
 
   #reading<T>(path: string, use: (read: ReadBytes) => T, scratch: Scratch = this.#scratch): T {
-    const file = step("read", path, () => absentAsNull(() => this.machine.files.openSync(path, { read: true })));
-    if (file === null) throw this.missing(path);
+    const file = this.#open(path);
     const read = bufferedReader(file, scratch);
     return closing(file, () => use((offset, length) => step("read", path, () => read(offset, length))));
+  }
+
+  #open(path: string): OpenedFile {
+    try {
+      return this.machine.files.openSync(path, { read: true });
+    } catch (error) {
+      if (osCode(error) === "EIO") throw new StateDamage("damaged", `the disk cannot read its file ${path}`);
+      throw isNamed(error, "NotFound") ? this.missing(path) : explained("read", path, error);
+    }
   }
 
   protected missing(path: string): StateDamage {

@@ -43,11 +43,14 @@ systemTest(
     await startWithValue(servers);
     const path = servers.stateFile("C");
     const inJournal = () => damageValue(servers, "C", "precious");
-    const damages = [inJournal, inJournal, inJournal, () => Deno.writeFileSync(path, new Uint8Array(8192))];
-    for (const damage of damages) {
+    const inStateFile = () => Deno.writeFileSync(path, new Uint8Array(8192));
+    for (const damage of [inJournal, inJournal, inStateFile, inStateFile, inJournal]) {
       const { storageId } = servers.running.get("C")!.node.membership.voter;
       await servers.stop("C");
-      const directory = logDirectory(path, readState(path)!.checkpoint.log!.directory);
+      const directory = logDirectory(
+        path,
+        damage === inJournal ? readState(path)!.checkpoint.log!.directory : "damaged",
+      );
       damage();
       const damaged = Deno.readFileSync(path);
       const { node } = await servers.start("C");

@@ -283,6 +283,19 @@ Deno.test("a missing file is named at a start, and a missing directory also stop
   assertThrows(() => new LoggedHost(disk.afterKill()).load(), StateDamage, text);
 });
 
+Deno.test("a file of the log that the disk cannot open is damaged", async () => {
+  const { disk } = await running();
+  for (const bad of logFilesOf(disk)) {
+    const left = disk.afterKill();
+    const openSync = left.openSync.bind(left);
+    left.openSync = (path, mode) => {
+      if (path === bad) throw Object.assign(new Error("Input/output error"), { code: "EIO" });
+      return openSync(path, mode);
+    };
+    assertThrows(() => new LoggedHost(left).load(), StateDamage, `cannot read its file ${bad}`);
+  }
+});
+
 Deno.test("a state file with an invalid log reference is damaged, and cannot point outside its directory", async () => {
   const { store, disk } = await running();
   const state = readCheckpoint(store, OWNER)!;
