@@ -187,7 +187,8 @@ for (const ttlAfterMs of [40_000, 1000]) {
     cluster.run(2000);
     wallMs += 7_200_000;
     cluster.run(2000);
-    cluster.write(tick("after the jump"));
+    // A node saves a decision with its next vote, so the second write makes it start from a time after the jump.
+    for (const key of ["second", "third"]) cluster.write(tick(key));
     cluster.Machine = till({ idempotencyTtlMs: ttlAfterMs });
     cluster.restart(NAMES);
     cluster.run(untilMs - 500 - cluster.nowMs);
@@ -210,12 +211,12 @@ Deno.test("an answer expires although no node ever runs for as long as its lifet
 
 Deno.test("an answer that was stored while the cluster time ran slow outlasts the correction of the clocks", () => {
   let wallMs = START_MS;
-  const cluster = new MachineCluster(till({ idempotencyTtlMs: 40_000 }), { wallMs: () => wallMs });
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 400_000 }), { wallMs: () => wallMs });
   cluster.write(tick("first"));
   wallMs -= 3_600_000;
-  const answers = Array.from({ length: 30 }, (_, n) => {
-    cluster.run(1000);
-    return { key: `k${n}`, untilMs: cluster.nowMs + 40_000, text: cluster.write(tick(`k${n}`)).text };
+  const answers = Array.from({ length: 110 }, (_, n) => {
+    cluster.run(2000);
+    return { key: `k${n}`, untilMs: cluster.nowMs + 400_000, text: cluster.write(tick(`k${n}`)).text };
   });
   wallMs += 7_200_000;
   for (const { key, untilMs, text } of answers) {
