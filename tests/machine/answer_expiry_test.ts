@@ -209,6 +209,18 @@ Deno.test("an answer expires although no node ever runs for as long as its lifet
   assert(cluster.write(tick("k")).text !== text);
 });
 
+Deno.test("answers do not pile up in a program that runs for a moment each day", () => {
+  let wallMs = START_MS;
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 3_600_000 }), { wallMs: () => wallMs });
+  const answers = Array.from({ length: 45 }, (_, day) => {
+    wallMs += 86_400_000;
+    cluster.restart(NAMES);
+    return cluster.write(tick(`k${day}`)).text;
+  });
+  assert(count(cluster, IDEMPOTENCY_PREFIX) < 36, `${count(cluster, IDEMPOTENCY_PREFIX)} rows are stored`);
+  assertEquals(cluster.write(tick("k15")).text, answers[15]);
+});
+
 Deno.test("an answer that was stored while the cluster time ran slow outlasts the correction of the clocks", () => {
   let wallMs = START_MS;
   const cluster = new MachineCluster(till({ idempotencyTtlMs: 400_000 }), { wallMs: () => wallMs });

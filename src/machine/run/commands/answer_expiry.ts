@@ -18,6 +18,11 @@ const MIN_PAGE = 500;
  * often: otherwise nothing would expire in a program that runs only briefly.
  */
 const SAVE_INTERVAL_MS = { min: 1000, max: 60_000 };
+/**
+ * How many groups may count down although the cluster time is past their expiry. A jump or an outage leaves only a few.
+ * A program that runs briefly adds one with each run, and would otherwise fill the store and slow down every lookup.
+ */
+const MAX_OVERDUE_GROUPS = 32;
 
 /**
  * Decides when the answers for idempotency keys are deleted. The cluster time can jump, and a node that starts cannot
@@ -71,16 +76,19 @@ export class AnswerExpiry {
     return null;
   }
 
-  /** The cluster time can only postpone a deadline. If it runs slow, a group takes new answers for longer. */
+  /** If the cluster time runs slow, it postpones a deadline, because the group takes new answers for longer. */
   #updateDeadlines(now: number, saved: Countdown): void {
     const { env, state: { store } } = this.node;
     const nowMs = env.now();
     const deadlines = new Map<string, number>();
-    for (const [group, expiry] of groupExpiries(store.rows)) {
+    const expiries = [...groupExpiries(store.rows)].sort(([, a], [, b]) => a - b);
+    for (const [group, expiry] of expiries) {
       const knownMs = this.#deadlines.get(group) ?? nowMs + (saved[group] ?? this.ttlMs);
       // Once the cluster time is past the expiry, the group takes no more answers.
       deadlines.set(group, expiry > now ? Math.max(knownMs, nowMs + expiry - now) : knownMs);
     }
+    const overdue = expiries.filter(([group, expiry]) => expiry <= now && deadlines.get(group)! > nowMs);
+    for (const [group] of overdue.slice(0, -MAX_OVERDUE_GROUPS)) deadlines.set(group, -Infinity);
     this.#deadlines = deadlines;
   }
 
