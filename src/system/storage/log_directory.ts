@@ -5,7 +5,7 @@ import { BLANK, JournalScan } from "../../node/log/journal_scan.ts";
 import { StateDamage } from "../../node/node_state.ts";
 import { tryParse } from "../../common/json.ts";
 import { Scratch } from "../platform/bytes.ts";
-import { isNamed, osCode } from "../platform/errors.ts";
+import { ignoreErrors, isNamed, osCode } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { absentAsNull, closing, exists, explained, type Machine, type OpenedFile, step } from "./atomic_file.ts";
 import { bufferedReader, CODEC } from "./codec.ts";
@@ -82,12 +82,19 @@ export class LogDirectories implements LogReader {
 
   /** Returns those that hold any save. A kill during a node's first start leaves one with only a blank journal. */
   usedDirectories(): string[] {
-    const isUsed = (path: string): boolean => this.#reading(path, (read) => read(0, 1)[0] !== BLANK);
+    // A file that cannot be read may hold one.
+    const isUsed = (path: string): boolean =>
+      ignoreErrors(() => this.#reading(path, (read) => read(0, 1)[0])) !== BLANK;
     return this.otherDirectories().filter((directory) =>
       this.#namesIn(directory).some((name) =>
         LOG_FILE.test(name) && name.endsWith(".json") && isUsed(join(directory, name))
       )
     );
+  }
+
+  /** Returns whether the log directory at this path has a part of a store. That of an empty node has only a journal. */
+  hasSegments(path: string): boolean {
+    return this.#namesIn(path).some((name) => /^\d+-\d+\.json$/.test(name));
   }
 
   #reading<T>(path: string, use: (read: ReadBytes) => T, scratch: Scratch = this.#scratch): T {

@@ -64,6 +64,38 @@ systemTest(
   },
 );
 
+systemTest("a node that is damaged again before it has its data back deletes nothing that it has kept", async () => {
+  await using servers = new Servers();
+  await startWithValue(servers);
+  await Promise.all(NAMES.map((name) => servers.stop(name)));
+  const path = servers.stateFile("C");
+  const directory = logDirectory(path, readState(path)!.checkpoint.log!.directory);
+  damageValue(servers, "C", "precious");
+  const namesInLog = () => [...Deno.readDirSync(directory)].map(({ name }) => name).sort();
+  const kept = [Deno.readFileSync(path), namesInLog()];
+  for (let count = 0; count < 3; count++) {
+    await servers.start("C");
+    await servers.stop("C");
+    assertEquals([Deno.readFileSync(`${path}.damaged-1`), namesInLog()], kept);
+    Deno.writeFileSync(path, new Uint8Array(8192));
+  }
+});
+
+systemTest("a healing that is interrupted and repeated keeps the log of an unreadable state file", async () => {
+  await using servers = new Servers();
+  await startWithValue(servers);
+  await Promise.all(NAMES.map((name) => servers.stop(name)));
+  const path = servers.stateFile("C");
+  Deno.writeFileSync(path, new Uint8Array(8192));
+  const renameSync = (from: string, to: string) => {
+    if (to === path) throw new Error("interrupted");
+    Deno.renameSync(from, to);
+  };
+  await assertRejects(() => servers.start("C", { machine: { files: { ...Deno, renameSync }, os: Deno.build.os } }));
+  await servers.start("C");
+  assert(new LogDirectories(path).list("damaged").length > 0);
+});
+
 /** Returns a host whose disk cannot read the first block of the files that match, as long as they are not replaced. */
 function hostWithBadBlocks(statePath: string, pattern: RegExp): Machine {
   const paths = [
@@ -131,6 +163,22 @@ systemTest("a lone node whose state file is missing refuses to start until its l
   Deno.mkdirSync(directory!);
   Deno.writeFileSync(`${directory}/1-journal.json`, emptyJournal());
   assertEquals((await servers.start("A", { config })).node.state.store.read("key"), null);
+});
+
+systemTest("a node whose state file is missing is readmitted even if its log cannot be opened", async () => {
+  await using servers = new Servers();
+  await startWithValue(servers);
+  await servers.stop("C");
+  const path = servers.stateFile("C");
+  const [directory] = new LogDirectories(path).otherDirectories();
+  Deno.removeSync(path);
+  const openSync = (file: string, mode?: OpenMode) => {
+    if (file.startsWith(directory!)) throw Object.assign(new Error("Input/output error (os error 5)"), { code: "EIO" });
+    return Deno.openSync(file, mode);
+  };
+  const { node } = await servers.start("C", { machine: { files: { ...Deno, openSync }, os: Deno.build.os } });
+  await servers.until("C has a vote", () => node.hasVote);
+  assertEquals(node.state.store.read("key"), "precious");
 });
 
 async function assertNoEmptyCluster(harm: (servers: Servers, name: string) => void): Promise<void> {
