@@ -181,7 +181,7 @@ function lostMajority(reports: readonly NodeReport[], options: StartOptions): Fi
   } have lost their state, so the other members have no quorum that could admit them again`;
   const recovery = recoverySteps(reports, options);
   const next = `if their state still exists, as on an unmounted volume, restart them with it; otherwise ${recovery}. ` +
-    "To discard the data instead, stop all nodes, and then move all their state files away";
+    "To discard the data instead, stop all nodes, and then move away their state files and .log directories";
   return [{ kind: "majority_lost", node: null, text, next }];
 }
 
