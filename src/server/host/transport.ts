@@ -8,6 +8,7 @@ import { Connections, IDLE_TIMEOUT_MS } from "../../system/net/connections.ts";
 import { type DatagramSocket, isTooLarge, maxDatagramBytes, receiveAll } from "../../system/net/datagram_socket.ts";
 import type { Drops } from "./drops.ts";
 import { isNamed, osCode } from "../../system/platform/errors.ts";
+import { within } from "../../system/platform/within.ts";
 import type { MessageSecurity, Protection } from "../../system/security/message_security.ts";
 import { TcpCheck } from "./tcp_check.ts";
 
@@ -56,6 +57,9 @@ const OTHER_FAMILY = new Error(
     "A node on Windows can use only one of the two, so give its peers addresses of that kind",
 );
 
+/** How long a closed transport waits for its last send. Node.js never ends one that the closing has overtaken. */
+const LAST_SEND_MS = 100;
+
 /**
  * A node asks a peer to send small messages over TCP too, by putting an empty line before a message. Merely receiving a
  * message over TCP is no such request, or two nodes would keep each other on TCP forever.
@@ -80,6 +84,8 @@ export class Transport {
   /** Whether another program had the TCP port at the last attempt. */
   #isPortTaken = false;
   #isClosed = false;
+  /** Deno keeps the port of a closed socket until its pending sends have ended. */
+  #lastSend: Promise<unknown> = Promise.resolve();
 
   constructor(readonly options: TransportOptions, private readonly events: TransportEvents) {
     this.#socket = options.socket;
@@ -123,6 +129,7 @@ export class Transport {
       socket = this.#socket;
       await receiveAll(socket, (bytes, from) => this.events.received(bytes, from, null));
     } while (socket !== this.#socket);
+    await within(LAST_SEND_MS, this.#lastSend);
     await this.#listener?.finished;
   }
 
@@ -218,8 +225,9 @@ export class Transport {
   send(to: Deno.NetAddr | Connection, bytes: Uint8Array, tooLarge?: () => void): void {
     this.traffic.sent++;
     this.traffic.sentBytes += bytes.length;
-    if ("hostname" in to) this.#socket.send(bytes, to).catch((error) => this.#sendFailed(error, tooLarge));
-    else to.send(this.options.security?.toLine(bytes) ?? bytes);
+    if ("hostname" in to) {
+      this.#lastSend = this.#socket.send(bytes, to).catch((error) => this.#sendFailed(error, tooLarge));
+    } else to.send(this.options.security?.toLine(bytes) ?? bytes);
   }
 
   close(): void {

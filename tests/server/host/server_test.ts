@@ -223,6 +223,14 @@ systemTest("a node with another lease window is admitted and reports no trouble"
   assertEquals(servers.events.filter(([, event]) => event.kind === "trouble" && /has leases/.test(event.text)), []);
 });
 
+systemTest("a node that stops while it sends has released its port when it has finished", async () => {
+  await using servers = new Servers();
+  for (let count = 0; count < 5; count++) {
+    await servers.start("A");
+    assertEquals(await servers.stop("A"), null);
+  }
+});
+
 systemTest("a master transfers its lease before it stops", async () => {
   await using servers = new Servers("stopping");
   for (const name of ["A", "B", "C"]) await servers.start(name, { master: true });
