@@ -74,8 +74,10 @@ class Conversation implements AsyncDisposable {
   async start(master: boolean): Promise<void> {
     for (const [name, socket] of this.#sockets) {
       receiveAll(socket, (bytes) => {
-        const text = comparable(this.#withDocumentedPorts(new TextDecoder().decode(bytes)));
-        if (/"hello".*"asks":true/.test(text)) this.send({ from: name, to: "A", text: confirm(name, text) });
+        const sent = this.#withDocumentedPorts(new TextDecoder().decode(bytes));
+        const text = comparable(sent);
+        // The reply must echo `check` exactly, and `comparable` blanks its fraction if that has 13 digits.
+        if (/"hello".*"asks":true/.test(sent)) this.send({ from: name, to: "A", text: confirm(name, sent) });
         const reply = this.replies.get(text);
         if (reply !== undefined && this.#received.every((line) => line.text !== text)) this.send(reply);
         this.#received.push({ from: "A", to: name, text });
