@@ -106,8 +106,9 @@ export const recover: Command = command(
       const replaced = local.map(({ state }) => state);
       const state = recoveredState(survivor, { name, address, nowMs, above: highest, replaced });
       for (const line of source.report) print(line);
-      if (from.length > 0 && newest !== undefined && newest.state.instanceNumber > source.instanceNumber) {
-        print(`${newest.path} is newer, at instance ${newest.state.instanceNumber}: to use it, leave out --from`);
+      if (from.length > 0 && newest?.journalDamage === null && newest.state.instanceNumber > source.instanceNumber) {
+        const next = isDryRun ? "leave out --from" : "recover again, and give --from the name under which it is kept";
+        print(`${newest.path} is newer, at instance ${newest.state.instanceNumber}: to use it, ${next}`);
       }
       for (const line of describeHolds(source.work, config, isDryRun)) note(line);
       const earlier = newest?.state.predecessors?.[0]?.[1];

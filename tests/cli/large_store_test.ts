@@ -177,6 +177,9 @@ longTest("the commands handle large values, and doctor can read their segments",
   assertMatch(finding.next, /^start it, and it heals/);
   assertEquals(leftoversOf("A", path, false), []);
   Deno.renameSync(path, `${path}.damaged`);
+  assertEquals(leftoversOf("A", path, false), [], "the file may yet be put back");
+  await servers.start("A");
+  await servers.stop("A");
   const notices = (await doctor()).notices.filter(({ kind }: { kind: string }) => kind === "unused_segments");
   assertEquals(notices.map(({ node }: { node: string }) => node), ["A"]);
   assertMatch(notices[0].next, /rm -r .*A\.\w+\.log/);

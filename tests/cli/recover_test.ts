@@ -5,6 +5,8 @@ import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
+import { journalName } from "../../src/node/log/files.ts";
+import { LogDirectories } from "../../src/system/storage/log_directory.ts";
 
 function configure(servers: Servers, more = {}): string[] {
   const { cluster, nodes, directory: stateDir } = servers;
@@ -88,6 +90,32 @@ longTest("fencing tokens and ETags continue above those of lost writes after rec
     assertEquals(found.value, "saved");
     assert(found.instanceNumber! > lost + 1_000_000 && await write(client, "next") > found.instanceNumber!);
   }
+});
+
+systemTest("recover and doctor give advice that works when a lone node's files are newer, or incomplete", async () => {
+  await using servers = new Servers("test", undefined, 1);
+  await servers.start("A");
+  await servers.admitted("A");
+  const client = await servers.client();
+  const config = configure(servers);
+  const file = `${servers.directory}/values.json`;
+  await write(client, "saved");
+  assertEquals((await paxos(["backup", file, ...config])).code, 0);
+  await write(client, "newer");
+  await servers.stop("A");
+  const { printed } = await paxos(["recover", "A", "--from", file, ...config]);
+  assertStringIncludes(printed[1]!, "recover again");
+  const kept = `${servers.stateFile("A")}.before-recovery-1`;
+  assertEquals((await paxos(["recover", "A", "--from", kept, ...config])).code, 0);
+  await servers.start("A");
+  assertEquals((await read(await servers.client(), "A")).value, "newer");
+  await servers.stop("A");
+
+  const { directory, journal } = readState(servers.stateFile("A"))!.checkpoint.log!;
+  const journalPath = new LogDirectories(servers.stateFile("A")).pathOf(directory, journalName(journal!));
+  Deno.removeSync(servers.stateFile("A"));
+  assertStringIncludes((await paxos(["recover", "A", "--from", journalPath, ...config])).noted.join(), "no state file");
+  assert(!(await paxos(["doctor", ...config])).printed.join().includes("rm -r"));
 });
 
 systemTest("recover exits with code 2 and writes nothing when it has no usable source", async () => {

@@ -52,10 +52,10 @@ export class Servers implements AsyncDisposable {
   readonly #listeners = new Set<() => void>();
 
   /** A `size` of 2 leaves out C. That suits a test with many writes that is not about replication. */
-  constructor(readonly cluster = "test", parentDirectory?: string, size: 2 | 3 = 3) {
+  constructor(readonly cluster = "test", parentDirectory?: string, size: 1 | 2 | 3 = 3) {
     this.directory = Deno.makeTempDirSync({ prefix: "paxos-test-", ...(parentDirectory && { dir: parentDirectory }) });
     const [a, b, c, d] = freePorts(4).map((port) => ({ host: "127.0.0.1", port }));
-    this.nodes = { A: a!, B: b!, ...(size === 3 && { C: c! }) };
+    this.nodes = { A: a!, ...(size > 1 && { B: b! }), ...(size > 2 && { C: c! }) };
     this.other = { D: d! };
   }
 

@@ -179,8 +179,9 @@ export function leftoversOf(name: string, statePath: string, isRunning: boolean)
   try {
     const state = readStoredFile(statePath)?.state;
     // Until its first log is saved, a running node may fill a directory that the file does not name yet.
-    if (isRunning && state?.log === undefined) return [];
-    return new LogDirectories(statePath).otherDirectories(state?.log?.directory ?? state?.memory ?? "").map((path) => {
+    // If the file is missing, it may yet be put back.
+    if (state === undefined || (isRunning && state.log === undefined)) return [];
+    return new LogDirectories(statePath).otherDirectories(state.log?.directory ?? state.memory).map((path) => {
       const text = `${path} (${formatBytes(sizeOf(path))}) holds the keys of an earlier state file of node ${name}`;
       const next = `unless you still want to recover from that file, delete it: rm -r ${quoted(path)}`;
       return { kind: "unused_segments", node: name, text, next };

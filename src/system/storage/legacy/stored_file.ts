@@ -84,6 +84,7 @@ function decodeSlots(bytes: Uint8Array, isChanging: boolean): StoredFile {
   const json = tryParse(newest.text);
   if (json === null) throw new StateDamage("damaged", "it is not JSON");
   const { format, cluster, node, ...state } = Object(json);
+  if (format === undefined) throw new StateDamage("damaged", "it states no format");
   if (!FORMATS.includes(format)) {
     throw newerReleaseError(`it has format ${JSON.stringify(format)}, and this program reads 1 to ${FORMATS.at(-1)}`);
   }
