@@ -6,7 +6,7 @@ import { MAX_ENTRY_BYTES } from "../store/limits.ts";
  * @internal
  */
 export interface Sizes {
-  /** A batch of updates as JSON, unless a slow link makes it grow. */
+  /** A batch of updates as JSON, unless flow control lets it grow. */
   readonly entry: number;
   /** The changes in one slice of a transfer, and also its page. Both and one large value fit in a message. */
   readonly slice: number;

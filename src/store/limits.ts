@@ -91,7 +91,7 @@ export const MAX_COMMAND_WAIT_MS = 5000;
 /** The longest lifetime or lock delay of a key lease: a year. */
 export const MAX_LEASE_MS: number = 365 * 24 * 60 * 60 * 1000;
 
-/** Maximum JSON size of a batch of updates, unless it grows on a slow link. A larger update gets its own entry. */
+/** Maximum JSON size of a batch of updates, unless flow control lets it grow. A larger update gets its own entry. */
 export const MAX_ENTRY_BYTES: number = MAX_DATAGRAM_BYTES - 10 * ENVELOPE_BYTES;
 
 /**

@@ -170,3 +170,16 @@ Deno.test("an entry full of small commands fits in a datagram, also with the pol
   const largest = Math.max(...[...cluster.chain.values()].map(jsonBytes));
   assert(largest > MAX_DATAGRAM_BYTES / 2 && largest < MAX_DATAGRAM_BYTES, `${largest} bytes`);
 });
+
+Deno.test("with flow control, an entry of commits grows beyond a datagram on a near link, even if TCP is then cut", () => {
+  const cluster = new MachineCluster(Dice, { hasFlowControl: () => true });
+  const roll = () => {
+    const calls = Array.from({ length: 1000 }, () => cluster.submit({ value: '["roll","die"]' }));
+    assert(cluster.runUntil(() => calls.every(({ outcome }) => outcome)));
+    return new Set(calls.map(({ outcome }) => outcome!.outcome));
+  };
+  assertEquals(roll(), new Set(["chosen"]));
+  assert(Math.max(...[...cluster.chain.values()].map(jsonBytes)) > MAX_DATAGRAM_BYTES);
+  cluster.isLost = (_from, _to, message) => message.type === "chunk" && message.tcp;
+  assertEquals(roll(), new Set(["chosen"]));
+});

@@ -59,7 +59,7 @@ export class EntryBuilder {
     if (now !== null && now > state.now) entry.now = now;
     // Without the time, the updates stay pending, or they would run at the time of the last write.
     const selected = now === null ? [] : proposals.recheck(updates);
-    const selection = spaceGuard.select(selected, entrySize.maxBytes);
+    const selection = spaceGuard.select(selected, entrySize.maxCommittedBytes);
     // Without a machine, no update is a call.
     return runtime?.complete(entry, selection) ?? { ...entry, operations: selection.items as readonly Operation[] };
   }

@@ -22,12 +22,20 @@ export class EntrySize {
 
   /** The maximum JSON size of the next batch. */
   get maxBytes(): number {
-    const { peers, sizes, replication: { proposals } } = this.node;
-    if (proposals.bytes <= Math.min(SMALL_BYTES, sizes.entry)) return sizes.entry;
-    const { heartbeats } = this;
-    const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS &&
-      !peers.some((name) => this.#lagging.has(name) && heartbeats.of(name) !== null);
-    return Math.min(this.node.links?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
+    return this.#limit(this.heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS);
+  }
+
+  /** The same once its calls have become commits. Their writes can take several times the space, even on a near link. */
+  get maxCommittedBytes(): number {
+    return this.#limit(true);
+  }
+
+  #limit(shouldGrow: boolean): number {
+    const { links, peers, sizes, replication: { proposals } } = this.node;
+    const linkBytes = proposals.bytes > Math.min(SMALL_BYTES, sizes.entry) ? links?.entryBytes ?? null : null;
+    if (linkBytes === null) return sizes.entry;
+    const grows = shouldGrow && !peers.some((name) => this.#lagging.has(name) && this.heartbeats.of(name) !== null);
+    return Math.min(linkBytes, grows ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
   }
 
   /** Call this with the instance in each heartbeat. */
