@@ -25,7 +25,7 @@ export class EntrySize {
     return this.#limit(this.heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS);
   }
 
-  /** The same once its calls have become commits. Their writes can take several times the space, even on a near link. */
+  /** The same once its calls have become commits, which can take several times the space. It grows on any link. */
   get maxCommittedBytes(): number {
     return this.#limit(true);
   }
