@@ -5,7 +5,7 @@ import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { ReportedError } from "../../src/system/platform/errors.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
-import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { Hall } from "../machine/actions/hall.ts";
 import { GIT_CHECKOUT, longTest, succeeds, systemTest } from "../permissions.ts";
 import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";
@@ -110,3 +110,17 @@ longTest("on Node.js, other hosts get the page's data only with a certificate an
   const expected = ["200", "200", "403", "401 false", "403 false", "200 true", "401", "null"];
   assertEquals(lines, expected, new TextDecoder().decode(stderr));
 }, { needs: [GIT_CHECKOUT, NODE_JS, "npm", "ip", succeeds("network namespaces", "unshare", "-rn", "true")] });
+
+systemTest("an open stream of an embedded node holds no memory for what it has delivered", async () => {
+  const program = fromFileUrl(new URL("../server/http/long_stream_program.ts", import.meta.url));
+  const args = [
+    "run",
+    "--allow-net=127.0.0.1",
+    "--v8-flags=--expose-gc",
+    "--import-map=src/npm_import_map.json",
+    program,
+  ];
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  const bytes = parseFloat(new TextDecoder().decode(stdout));
+  assert(bytes < 50, `${bytes} bytes for each piece ${new TextDecoder().decode(stderr)}`);
+});

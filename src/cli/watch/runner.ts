@@ -39,15 +39,19 @@ export class Runner {
     const stop = new AbortController();
     const watching = this.#watch(found, AbortSignal.any([signal, stop.signal]));
     // A refusal may arrive while the command runs. It is thrown afterwards.
-    watching.catch(() => {});
+    let hasEnded = false;
+    watching.catch(() => {}).then(() => {
+      hasEnded = true;
+      this.#changed.resolve();
+    });
     try {
       while (!signal.aborted) {
         const version = this.#newest;
         this.#newest = null;
         const code = version === null ? EXIT.done : await handler(environmentOf(key, version), version.value ?? "");
         if (code !== EXIT.done && !signal.aborted) return code;
-        // `watching` settles before the signal aborts only if the cluster refuses the watch.
-        if (this.#newest === null) await Promise.race([this.#changed.promise, watching]);
+        // The watch ends before the signal aborts only if the cluster refuses it.
+        if (this.#newest === null) await (hasEnded ? watching : this.#changed.promise);
         this.#changed = Promise.withResolvers();
       }
       return EXIT.done;

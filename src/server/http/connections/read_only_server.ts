@@ -72,7 +72,12 @@ async function answer(request: IncomingMessage, response: ServerResponse, handle
   const link = { address, idleSinceMs: Infinity, drain: reset, assign: () => true };
   const get = (name: string): string | null => headers[name]?.toString() ?? null;
   const exchange = new Exchange(method, url.startsWith("/") ? `http://node${url}` : url, { get }, { link, reset });
-  const closed = new Promise<void>((resolve) => response.on("close", resolve)).then(() => exchange.disconnected());
+  // A write to a closed connection never calls back. Racing each with one promise would keep them all until the close.
+  let endWrite: ((value?: unknown) => void) | undefined;
+  response.on("close", () => {
+    exchange.disconnected();
+    endWrite?.();
+  });
   const found = method === "GET" || method === "HEAD"
     ? await handler(exchange)
     : text(405, "an embedded node serves only reads: write through the application", { allow: "GET, HEAD" });
@@ -81,7 +86,8 @@ async function answer(request: IncomingMessage, response: ServerResponse, handle
     response.writeHead(status, Object.fromEntries(found.headers));
     if (body === null || method === "HEAD") found.discard();
     else {
-      const write = (piece: Uint8Array) => Promise.race([closed, new Promise((done) => response.write(piece, done))]);
+      const write = (piece: Uint8Array) =>
+        new Promise((done) => response.destroyed ? done(null) : response.write(piece, endWrite = done));
       await exchange.sendBody(typeof body === "string" ? new TextEncoder().encode(body) : body, write);
     }
     response.end();
