@@ -12,7 +12,7 @@ type MemberList = readonly Member[];
 /** The last state read from each disk. Most states are needed several times. */
 const lastRead = new WeakMap<
   Host,
-  { readonly text: string; readonly appends: number; readonly state: NodeState | null }
+  { readonly text: string; readonly records: number; readonly state: NodeState | null }
 >();
 
 /** Returns the state with which the host would start, without its store; `null` if it has none that it can read. */
