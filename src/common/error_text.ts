@@ -1,5 +1,6 @@
 // Explains what an application has thrown. Runtimes word their errors differently, so the text may enter the replicated
 // state only as part of an entry, never as something that each replica computes.
+import { quoteJson } from "./json_check.ts";
 
 /** The properties in which errors wrap others. The last two are those of a `SuppressedError`. */
 const WRAPPING = ["cause", "errors", "error", "suppressed"];
@@ -31,7 +32,7 @@ function ownReason(error: unknown): string {
   const read = (key: string): unknown => attempt(() => Object(error)[key]);
   const type = attempt(() => error!.constructor.name) ?? "Object";
   // An instance of a class is not serialized, because that of an HTTP client may hold the request's credentials.
-  const details = type === "Object" ? [attempt(() => JSON.stringify(error))] : [];
+  const details = type === "Object" ? [attempt(() => quoteJson(error))] : [];
   const reasons = [read("message"), ...details, read("code"), read("status"), type];
   const isInformative = (reason: unknown): boolean =>
     typeof reason === "number" || (typeof reason === "string" && !["", "{}", "Object", "Error"].includes(reason));

@@ -32,8 +32,12 @@ export function fromJson<T = unknown>(text: string): T {
   return root.value;
 }
 
-/** Returns `null` if the text is not JSON. */
+/** No message or call has more levels than this. A short text is cheap to parse whatever it holds. */
+const DEEP_TEXT = { levels: 1000, minUnits: 65_536 };
+
+/** Parses a text from outside. Returns `null` if it is not JSON, or too deep to be worth parsing. */
 export function tryParse(text: string): unknown {
+  if (text.length >= DEEP_TEXT.minUnits && isDeeperThan(text, DEEP_TEXT.levels)) return null;
   try {
     return fromJson(text);
   } catch {
@@ -41,50 +45,29 @@ export function tryParse(text: string): unknown {
   }
 }
 
-/** Recognizes the `Object.prototype` of any realm, because Jest runs a program in one of its own. */
-export function isObjectPrototype(prototype: object | undefined): boolean {
-  return prototype === Object.prototype ||
-    (prototype?.constructor?.name === "Object" && Object.getPrototypeOf(prototype) === null);
+const [QUOTE, BACKSLASH, OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [...'"\\[]{}'].map((c) => c.charCodeAt(0));
+
+/** Checks the nesting of a text before it is parsed, which takes about 100 bytes of memory for each level. */
+export function isDeeperThan(text: string, levels: number): boolean {
+  // Each level takes two characters.
+  if (text.length <= 2 * levels) return false;
+  for (let at = 0, depth = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit === QUOTE) at = endOfString(text, at);
+    else if (unit === CLOSE_LIST || unit === CLOSE_OBJECT) depth--;
+    else if ((unit === OPEN_LIST || unit === OPEN_OBJECT) && ++depth > levels) return true;
+  }
+  return false;
 }
 
-/**
- * Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another
- * object. An answer may in turn enclose any item.
- */
-const MAX_DEPTH = { value: 128, answer: 512 };
-
-/**
- * Names the first part that JSON would silently alter, such as "NaN" or "a Map"; `null` if there is none. The value
- * itself and its properties count as absent if they are `undefined`.
- *
- * An answer may also have the two parts that its type `Answer` shows as they arrive: `undefined` in a list, which
- * becomes `null`, and an object with `toJSON`, such as a `Date`.
- */
-export function findNonJson(value: unknown, kind: keyof typeof MAX_DEPTH = "value", depth = 0): string | null {
-  if (typeof value === "string" || typeof value === "boolean" || value === null || value === undefined) return null;
-  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
-  if (typeof value !== "object") return `a ${typeof value}`;
-  if (depth >= MAX_DEPTH[kind]) return `a cycle, or a part that is nested more than ${MAX_DEPTH[kind]} levels deep`;
-  const object = value as Readonly<Record<string, unknown>>;
-  if (kind === "answer" && typeof object.toJSON === "function") {
-    const json: unknown = object.toJSON();
-    return json === null && Number.isNaN(value.valueOf?.()) ? "an invalid Date" : findNonJson(json, kind, depth + 1);
+/** Returns the position of the closing quote, which is the first after an even number of backslashes. */
+function endOfString(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
+    let backslashes = 0;
+    while (text.charCodeAt(end - backslashes - 1) === BACKSLASH) backslashes++;
+    if (backslashes % 2 === 0) return end;
   }
-  if (Array.isArray(value)) {
-    for (const part of value) {
-      const found = part === undefined && kind === "value" ? "undefined" : findNonJson(part, kind, depth + 1);
-      if (found !== null) return found;
-    }
-    return null;
-  }
-  const prototype = Object.getPrototypeOf(value);
-  if (prototype !== null && !isObjectPrototype(prototype)) return `a ${prototype.constructor?.name}`;
-  // Every answer passes through here, and `Object.values` would allocate a list for each of its objects.
-  for (const name in object) {
-    const found = findNonJson(object[name], kind, depth + 1);
-    if (found !== null && Object.hasOwn(object, name)) return found;
-  }
-  return null;
+  return text.length;
 }
 
 /** Few texts have a number with 16 digits or an exponent, and only those need a closer look. */

@@ -1,6 +1,6 @@
 // How a node calls a machine. The user's file may import another copy of the library, so the node and the machine
 // share only these interfaces.
-import type { AnswerTaker } from "./run/call.ts";
+import type { AnswerOptions } from "./run/call.ts";
 import type { SingleCall } from "../store/operations.ts";
 import type { Applied, Command, CommandPlace } from "../store/state_machine.ts";
 import type { RunningMachine } from "../store/snapshot.ts";
@@ -274,8 +274,8 @@ export interface Program {
   /** Returns text that changes with the fields of its schemas. It runs the machine's code. */
   describeSchemas(): string;
   command(keys: Keys, call: SingleCall, place: CommandPlace): string | undefined;
-  /** Returns `null` if `taker` has accepted the answer. */
-  query(keys: Keys, key: string, place: CommandPlace, taker?: AnswerTaker): string | null;
+  /** Returns `null` if the `taker` has accepted the answer. */
+  query(keys: Keys, key: string, place: CommandPlace, options?: AnswerOptions): string | null;
   /** Returns saved rows as read-only collections. */
   inspect(rows: readonly Row[]): unknown;
 }

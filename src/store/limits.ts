@@ -79,6 +79,9 @@ export const COMMAND_RESERVE_BYTES: number = LEASED_RESERVE_BYTES / 2;
 /** Maximum weight of what one command or query of a machine reads and writes. It bounds the node's pause. */
 export const MAX_CALL_WEIGHT = 10_000_000;
 
+/** Maximum nesting of its argument. A deeper one could overflow the stack. */
+export const MAX_ARGUMENT_DEPTH = 64;
+
 /** Maximum size of the result of such a command. */
 export const MAX_MACHINE_RESULT_BYTES = 100_000;
 
@@ -87,6 +90,9 @@ export const MAX_TIMER_BYTES = 10_000;
 
 /** How long a client waits by default, and so the longest time for which a node waits for a peer's command. */
 export const MAX_COMMAND_WAIT_MS = 5000;
+
+/** The longest timeout of a request: a day. */
+export const MAX_TIMEOUT_MS: number = 24 * 60 * 60 * 1000;
 
 /** The longest lifetime or lock delay of a key lease: a year. */
 export const MAX_LEASE_MS: number = 365 * 24 * 60 * 60 * 1000;

@@ -243,7 +243,7 @@ Deno.test("a read fails over until a node responds, and reports refusals and tim
     reason: "no answer from A in 0.06 s",
   });
   client.close();
-  assertEquals((await network.run(client.get())).outcome, "unknown");
+  assertEquals((await network.run(client.get())).outcome, "refused");
 });
 
 const member = (name: string) => ({

@@ -1,4 +1,7 @@
 // Scripted nodes for client tests, in virtual time.
+// The client loads these on demand, for which virtual time does not wait.
+import "../../src/client/calls/administration.ts";
+import "../../src/client/transport/long_task.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
 import { decodeDatagram, encodeResponses } from "../../src/protocol/wire/datagram.ts";

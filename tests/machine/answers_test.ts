@@ -149,7 +149,7 @@ Deno.test("a unit test sees the data, and a node recognizes the Refusal of anoth
   const machine = new Shop();
   assertEquals(assertThrows(() => machine.do("refuse", [1]), Refusal, "taken").data, [1]);
   assertEquals(assertThrows(() => machine.ask("refuse", [1]), Refusal, "taken").data, [1]);
-  assertThrows(() => machine.do("long"), Error, "takes 4001 bytes, and 4000 is the limit");
+  assertThrows(() => machine.do("long"), Error, "takes more than 4000 bytes");
   const foreign = Object.assign(new Error("taken"), { [Symbol.for("paxos.refusal")]: { code: "machine", data: "1" } });
   assertEquals(refusalOf(foreign), { code: "machine", text: "taken", data: "1" });
 });

@@ -160,7 +160,7 @@ Deno.test("a node refuses live queries beyond its memory, and forgets those whos
     cluster.run(50);
     return responses.map(({ result }) => result);
   };
-  assertEquals(poll(MAX_LIVE_WEIGHT), []);
+  for (let part = 0; part < 20; part++) assertEquals(poll(MAX_LIVE_WEIGHT / 20 + part), []);
   assertEquals(poll(1), ["refused"]);
   cluster.run(15_000);
   assertEquals(cluster.node("A").execution.watchers.size, 0);

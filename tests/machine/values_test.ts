@@ -72,7 +72,7 @@ Deno.test("a machine without a cluster refuses arguments and answers that JSON w
     assertStringIncludes(endWithResult(["put", part], undefined).error!, `it contains ${name}`);
   });
   for (const name of Object.keys(ANSWERS)) {
-    assertThrows(() => box.do("putAndAnswer", name), Error, `the answer contains ${name}`);
+    assertThrows(() => box.do("putAndAnswer", name), Error, `the result contains ${name}`);
     assertThrows(() => box.ask("answer", name), Error, `the answer contains ${name}`);
     assertThrows(() => box.do("refuse", name), Error, `the data of a Refusal contains ${name}`);
   }

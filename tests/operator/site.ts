@@ -1,7 +1,9 @@
 // What an operator has: hosts that run the real server, their volumes, one configuration file, and a network.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
-// Loading it during a run would take real time.
+// Loading these during a run would take real time.
+import "../../src/client/calls/administration.ts";
 import "../../src/client/calls/create.ts";
+import "../../src/client/transport/long_task.ts";
 import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { Random } from "../../src/machine/define/random.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";

@@ -4,7 +4,8 @@ import type { HeldClaim } from "./claim_keeper.ts";
 import type { RunningAttempt } from "./types.ts";
 import { type AttemptEnd, type Claim, isResultCall, MAX_ACTION_ERROR } from "../../machine/actions/worker_protocol.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
-import { findNonJson, fromJson } from "../../common/json.ts";
+import { fromJson } from "../../common/json.ts";
+import { findNonJson, TOO_LARGE } from "../../common/json_check.ts";
 import { fnv1a } from "../../common/hash.ts";
 import { check } from "../../machine/define/item_schemas.ts";
 import type { StandardSchema } from "../../machine/define/schema.ts";
@@ -81,10 +82,12 @@ function unrecordable(reason: string): AttemptEnd {
 export function endWithResult(result: unknown, commands: object | undefined): AttemptEnd {
   if (result === undefined || result === null) return {};
   const call = Array.isArray(result) ? withoutUndefined(result) : result;
-  const part = findNonJson(call);
-  if (part !== null) return unrecordable(`it contains ${part}: return nothing, or a command in plain JSON`);
-  const text = JSON.stringify(call);
-  if (utf8Bytes(text) > MAX_TIMER_BYTES) return unrecordable(`it takes more than ${MAX_TIMER_BYTES} bytes`);
+  const part = findNonJson(call, MAX_TIMER_BYTES);
+  if (typeof part === "string") return unrecordable(`it contains ${part}: return nothing, or a command in plain JSON`);
+  const text = part === TOO_LARGE ? null : JSON.stringify(call);
+  if (text === null || utf8Bytes(text) > MAX_TIMER_BYTES) {
+    return unrecordable(`it takes more than ${MAX_TIMER_BYTES} bytes`);
+  }
   // The copy is safe from later changes.
   const command: unknown = fromJson(text);
   if (isResultCall(command) && (commands === undefined || Object.hasOwn(commands, command[0]))) return { command };

@@ -2,6 +2,7 @@
 import type { HttpAccess } from "../../system/config/configuration.ts";
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import type { LocalNode } from "./local_node.ts";
+import { MAX_TIMEOUT_MS } from "../../store/limits.ts";
 
 const TOKEN: unique symbol = Symbol("token");
 /** The option with a function to call when a call starts to wait for the state machine. */
@@ -51,6 +52,15 @@ export function tokenIn(options: object): { readonly token: string } | null {
 }
 
 export const DEFAULT_TIMEOUT_MS = 5000;
+/** The share of the timeout that is left for the last attempt. A timeout would make a definite refusal `unknown`. */
+export const RESERVE_SHARE = 1 / 5;
+
+/** Explains why a call cannot have its `timeoutMs`; `null` if it can. A deadline that has passed makes it negative. */
+export function timeoutError(options: CallOptions): string | null {
+  const timeoutMs = callTimeoutOf(options, options.timeoutMs ?? 0);
+  if (typeof timeoutMs === "number" && timeoutMs <= MAX_TIMEOUT_MS) return null;
+  return `the option timeoutMs is invalid: give a number of milliseconds up to ${MAX_TIMEOUT_MS}, which is a day`;
+}
 
 /** The options of a client. */
 export interface ClientOptions {

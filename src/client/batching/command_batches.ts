@@ -8,6 +8,7 @@ import { judgeProposed } from "../transport/answers.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { CallOrder, Turn } from "../routing/call_order.ts";
 import type { Router } from "../routing/router.ts";
+import { MAX_OUTSTANDING } from "../routing/sessions.ts";
 import { type Job, type QueuedCall, TurnQueue } from "./turn_queue.ts";
 import { valueBytes } from "../../store/sizes.ts";
 
@@ -22,7 +23,12 @@ const PREDECESSOR_BYTES = 70;
  * below `SMALL_BYTES`, and so never waits for flow control.
  */
 const LOCAL_FACTOR = 5;
-const TOO_LATE = "the cluster has not taken the command in time: try again, or raise timeoutMs";
+const TOO_LATE: Extract<ProposeOutcome, { outcome: "not_chosen" }> = {
+  outcome: "not_chosen",
+  reason: "the cluster has not taken the command in time: try again, or raise timeoutMs",
+  cause: "busy",
+  node: null,
+};
 
 type Chosen = Extract<ProposeOutcome, { outcome: "chosen" }>;
 
@@ -94,8 +100,12 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
     }
   }
 
-  /** The first command of a name goes alone, because its result may be too long for a batch. */
-  protected weightOf(call: Command, resultBytes = Infinity): number {
+  /**
+   * The first commands of a name go alone, because their results may be too long for a batch. In a burst, those that
+   * must wait for a session anyway take that risk.
+   */
+  protected weightOf(call: Command, knownBytes: number | undefined, position: number): number {
+    const resultBytes = knownBytes ?? (position < MAX_OUTSTANDING ? Infinity : 0);
     const command = commandOf(call);
     const isValid = command[1] === undefined || idempotencyKeyError(command[1]) === null;
     if (!isValid || call.text.length > MAX_BATCH_BYTES || call.text.startsWith('[".')) return Infinity;
@@ -112,7 +122,7 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
   protected async sendBatch(jobs: readonly CommandJob[], timeoutMs: number): Promise<void> {
     const calls = jobs.map(({ call }) => call);
     const turn = this.router.order.take([...new Set(calls.map(({ lane }) => lane))]);
-    if (turn !== null) turn.detour = () => calls.map(({ lane, name }) => lane.refusalOf(name)).find(Boolean);
+    if (turn !== null) turn.detour = () => this.#detourOf(calls);
     try {
       const untilMs = performance.now() + timeoutMs;
       const write = { value: batchCommand(crypto.randomUUID().slice(0, 8)), batch: calls.map(commandOf) };
@@ -121,6 +131,14 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
     } finally {
       turn?.end();
     }
+  }
+
+  /**
+   * Returns why a batch that waits for its turn must not be sent. When a node cuts a batch short, it refuses all that
+   * follow it. They would be sent again after each cut, so their commands go alone while batches are paused.
+   */
+  #detourOf(calls: readonly Command[]): ProposeOutcome | undefined {
+    return calls.map(({ lane, name }) => lane.refusalOf(name)).find(Boolean) ?? (this.isPaused ? TOO_LATE : undefined);
   }
 
   /** Gives each command its outcome, or sends it again alone. */
@@ -134,7 +152,7 @@ export class CommandBatches extends TurnQueue<Command, ProposeOutcome> {
       this.noteAnswer(call.name, this.unitsOf(outcome));
       resolve(outcome);
     });
-    const tooLate = { outcome: "not_chosen", reason: TOO_LATE, cause: "busy", node: whole.node } as const;
+    const tooLate = { ...TOO_LATE, node: whole.node };
     for (const { call, resolve } of jobs.slice(results.length)) {
       if (leftMs >= MIN_LEFT_MS) this.repeatAlone({ call: { ...call, turn: turn?.insertBefore() }, resolve }, leftMs);
       else resolve({ ...whole.outcome === "not_chosen" ? whole : tooLate });

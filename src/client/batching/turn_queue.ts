@@ -34,7 +34,8 @@ export abstract class TurnQueue<Call extends QueuedCall, Outcome extends { reado
   /** `maxWeight` limits the sum of `weightOf` in a batch. */
   constructor(protected readonly router: Router, private readonly maxWeight: number) {}
 
-  protected abstract weightOf(call: Call, answerUnits: number | undefined): number;
+  /** `position` is the place of the call among those of its turn. */
+  protected abstract weightOf(call: Call, answerUnits: number | undefined, position: number): number;
   protected abstract sendAlone(call: Call): Promise<Outcome>;
   protected abstract unitsOf(outcome: Outcome): number;
   /** Must resolve each job, or pass it to `repeatAlone`. */
@@ -44,11 +45,15 @@ export abstract class TurnQueue<Call extends QueuedCall, Outcome extends { reado
     return a.options.timeoutMs === b.options.timeoutMs;
   }
 
+  protected get isPaused(): boolean {
+    return performance.now() < this.#pausedUntilMs;
+  }
+
   /** `isOnlyCall` says that no other call is in progress. Such a call does not wait for the end of the turn. */
   add(call: Call, isOnlyCall: boolean): Promise<Outcome> {
     if (this.router.isStopping) return this.sendAlone(call);
     if (this.#jobs.length === 0) {
-      const goesAlone = (isOnlyCall && !this.#wasCrowded) || performance.now() < this.#pausedUntilMs;
+      const goesAlone = (isOnlyCall && !this.#wasCrowded) || this.isPaused;
       if (goesAlone) return this.sendAlone(call);
       // A node that is told to stop now must wait for these calls.
       this.router.compoundWrite({}, () => new Promise<void>(nextTurn).then(() => this.#flush()));
@@ -60,8 +65,8 @@ export abstract class TurnQueue<Call extends QueuedCall, Outcome extends { reado
     const jobs = this.#jobs;
     this.#jobs = [];
     this.#wasCrowded = jobs.length > 1;
-    const weights = jobs.map(({ call }) =>
-      isUsual(call.options) ? this.weightOf(call, this.#answerUnits.get(call.name)) : Infinity
+    const weights = jobs.map(({ call }, at) =>
+      isUsual(call.options) ? this.weightOf(call, this.#answerUnits.get(call.name), at) : Infinity
     );
     for (const batch of this.#split(jobs, weights)) {
       if (batch.length === 1) this.#goAlone(batch[0]!, batch[0]!.call.options);
@@ -114,7 +119,7 @@ export abstract class TurnQueue<Call extends QueuedCall, Outcome extends { reado
   /** Call this after each batch. If batches keep failing, as where TCP is blocked, they would only add a delay. */
   protected noteBatch(hasWorked: boolean): void {
     if (hasWorked) return void (this.#pauseMs = FIRST_PAUSE_MS);
-    if (performance.now() < this.#pausedUntilMs) return;
+    if (this.isPaused) return;
     this.#pausedUntilMs = performance.now() + this.#pauseMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
   }
@@ -127,7 +132,7 @@ function rejected(error: unknown): Promise<never> {
   return failure;
 }
 
-/** A call for one node goes alone, and so does one with an invalid timeout. */
+/** A call for one node goes alone, and so does one that has no time left. */
 function isUsual({ node, timeoutMs = DEFAULT_TIMEOUT_MS }: CallOptions): boolean {
   return node === undefined && timeoutMs >= 1;
 }

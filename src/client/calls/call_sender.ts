@@ -62,8 +62,12 @@ export class CallSender {
     if (tooLong !== null) return tooLong;
     const token = atLeast === undefined || atLeast === null ? null : this.#parse(atLeast);
     if (token === undefined) return INVALID_TOKEN;
-    if (token !== null) return this.#queryWithToken(name, text, options, token);
-    return isBuiltIn(name) ? readValue(this.router, text, options) : this.#send(name, text, options);
+    if (token === null && isBuiltIn(name)) return readValue(this.router, text, options);
+    return this.router.reads.run<Found | string>(
+      name,
+      options,
+      (options) => token === null ? this.#send(name, text, options) : this.#queryWithToken(name, text, options, token),
+    );
   }
 
   #send(name: string, text: string, options: CallOptions): Promise<Found> {

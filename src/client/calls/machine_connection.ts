@@ -3,9 +3,10 @@ import { oldestFor, type Versions } from "../../machine/migrations/call_changes.
 import type { CallTable } from "../../machine/program.ts";
 import { argumentError, bind, withoutUndefined } from "../../machine/run/call.ts";
 import { fromJson } from "../../common/json.ts";
+import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import type { Handler } from "../actions/attempt.ts";
 import type { WorkOptions } from "../actions/types.ts";
-import { type CallOptions, refuseUnknown, type WatchOptions } from "../api/options.ts";
+import { type CallOptions, refuseUnknown, timeoutError, type WatchOptions } from "../api/options.ts";
 import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import { CommandLane } from "../batching/command_batches.ts";
 import { kindOf } from "../transport/answers.ts";
@@ -50,7 +51,7 @@ export class MachineConnection {
     { version = definition && (definition.version ?? 1), ...options }: MachineOptions,
   ) {
     if (version === undefined) throw new TypeError(NO_VERSION);
-    const mistake = versionError(version);
+    const mistake = versionError(version) ?? timeoutError(options);
     if (mistake !== null) throw new TypeError(mistake);
     this.#sender = sender;
     this.#definition = definition;
@@ -65,8 +66,8 @@ export class MachineConnection {
 
   readonly do = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
     const { idempotencyKey, version = this.#version } = given[1] as typeof NO_OPTIONS ?? NO_OPTIONS;
-    const reason = optionsError(given, COMMAND_OPTIONS) ?? versionError(version) ?? argumentError(given[0]);
-    if (reason !== null) throw callErrorOf(name, { ...WRONG_COMMAND, reason });
+    const mistake = mistakeIn(given, COMMAND_OPTIONS, version);
+    if (mistake !== null) throw callErrorOf(name, { ...WRONG_COMMAND, ...mistake });
     const own = withOwn(this.#options, given[1]);
     const options = (idempotencyKey ?? null) === null ? own : { ...own, ...idempotencyOptions(idempotencyKey!) };
     const text = this.#encode("commands", name, given[0], version);
@@ -91,8 +92,8 @@ export class MachineConnection {
 
   readonly ask = async (name: string, ...given: readonly unknown[]): Promise<unknown> => {
     const { version = this.#version, atLeast } = given[1] as QueryOptions ?? NO_OPTIONS;
-    const reason = optionsError(given, QUERY_OPTIONS) ?? versionError(version) ?? argumentError(given[0]);
-    if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
+    const mistake = mistakeIn(given, QUERY_OPTIONS, version);
+    if (mistake !== null) throw callErrorOf(name, { ...WRONG_QUERY, ...mistake });
     const key = this.#encode("queries", name, given[0], version);
     let found;
     this.#sender.openCalls++;
@@ -125,8 +126,8 @@ export class MachineConnection {
       throw new TypeError("watch takes its options third: pass undefined first, if the query has no argument");
     }
     // The version may come from a web page, so an invalid one is the caller's mistake, as in `do` and `ask`.
-    const reason = versionError(version) ?? argumentError(argument);
-    if (reason !== null) throw callErrorOf(name, { ...WRONG_QUERY, reason });
+    const mistake = mistakeIn([argument], [], version);
+    if (mistake !== null) throw callErrorOf(name, { ...WRONG_QUERY, ...mistake });
     const key = this.#encode("queries", name, argument, version);
     try {
       for await (const { value } of this.#sender.watch(key, { ...this.#options, ...(signal && { signal }) })) {
@@ -153,6 +154,16 @@ function withOwn(shared: CallOptions, given: unknown): CallOptions {
   return { ...shared, ...own };
 }
 
+/** Checks the argument and the options of a call. */
+function mistakeIn(
+  given: readonly unknown[],
+  known: readonly string[],
+  version: unknown,
+): ReturnType<typeof argumentError> {
+  const reason = optionsError(given, known) ?? versionError(version);
+  return reason === null ? argumentError(given[0], MAX_UPDATE_BYTES) : { reason, cause: "refused" };
+}
+
 function versionError(version: unknown): string | null {
   if (Number.isSafeInteger(version) && Number(version) >= 1) return null;
   return "the option version is invalid: give the version of the machine as a whole number from 1";
@@ -166,7 +177,8 @@ function optionsError(given: readonly unknown[], known: readonly string[]): stri
     return "a call takes one argument, and then options: put several values in an object";
   }
   const unknown = Object.keys(options).find((name) => !known.includes(name));
-  return unknown === undefined ? null : `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
+  if (unknown === undefined) return timeoutError(options);
+  return `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
 }
 
 type Call = (name: string, argument: object, options?: CallOptions) => Promise<unknown>;

@@ -7,6 +7,7 @@ import {
   callTimeoutOf,
   DEFAULT_TIMEOUT_MS,
   type GetOptions,
+  timeoutError,
   tokenIn,
   type WatchOptions,
 } from "../api/options.ts";
@@ -28,13 +29,29 @@ import {
   refusedRead,
 } from "../transport/answers.ts";
 import type { Question } from "../transport/exchange.ts";
-import { WATCH_MS } from "../transport/timing.ts";
+import { queryNameOf, WATCH_MS, workOf } from "../transport/timing.ts";
 
 /** The latest round of status requests of each client. Its slow reads share it. */
 const rounds = new WeakMap<Router, { untilMs: number; asked: Set<string>; running: Set<string> }>();
 
 /** Asks the nodes until one gives a final answer. The outcome is unknown if none answers in time. */
-export async function read<T>(
+export function read<T>(
+  router: Router,
+  question: Question,
+  judge: Judge<T>,
+  options: CallOptions,
+  signal?: AbortSignal,
+): Promise<T | ReadFailure> {
+  const reason = timeoutError(options);
+  if (reason !== null) return Promise.resolve({ outcome: "refused", reason, cause: "refused", code: "argument" });
+  const send = (options: CallOptions) => readNow(router, question, judge, options, signal);
+  if (router.refuses(options)) return send(options);
+  // A node takes turns between tokens and between queries, and a local read needs no quorum.
+  return router.reads.run(`${tokenIn(options)?.token} ${queryNameOf(question) ?? workOf(question)}`, options, send);
+}
+
+/** Like `read`, for a query that has its place in the window already. */
+export async function readNow<T>(
   router: Router,
   question: Question,
   judge: Judge<T>,
@@ -56,7 +73,12 @@ export async function read<T>(
 }
 
 /** Sends the protocol's `get`, and repeats it while the state machine is unavailable. */
-export async function readValue(router: Router, key: string | undefined, options: GetOptions): Promise<GetOutcome> {
+export async function readValue(
+  router: Router,
+  key: string | undefined,
+  options: GetOptions,
+  send: typeof read = read,
+): Promise<GetOutcome> {
   const { timeoutMs = DEFAULT_TIMEOUT_MS, local = false } = options;
   const untilMs = performance.now() + timeoutMs;
   const atLeast = AT_LEAST in options ? options[AT_LEAST] as number : undefined;
@@ -69,7 +91,7 @@ export async function readValue(router: Router, key: string | undefined, options
       ...(atLeast !== undefined && { atLeast }),
       ...tokenIn(options),
     };
-    return read(router, question, atLeast === undefined ? judgeValue : judgeValueAtLeast, options);
+    return send(router, question, atLeast === undefined ? judgeValue : judgeValueAtLeast, options);
   };
   const found = await attempt(options);
   if (found.outcome !== "refused" || found.code !== "unavailable") return found;
@@ -84,7 +106,8 @@ export async function readQuota(
 ): Promise<QuotaOutcome> {
   const untilMs = performance.now() + timeoutMs;
   const current = await barrier();
-  if (current.outcome === "unknown" || (current.outcome === "refused" && router.isStopping)) return current;
+  if (current.outcome === "unknown") return current;
+  if (current.outcome === "refused" && (router.isStopping || current.code === "argument")) return current;
   // The read is refused if its key has a binary value.
   const nodes = await router.candidates(current.outcome === "value" ? current.node : node);
   const found = await router.ask<QuotaOutcome>(nodes, BRIEF_STATUS, untilMs, (response) => {

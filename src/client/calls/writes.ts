@@ -1,13 +1,21 @@
 // Sends updates: each in a session, and in the order of its call.
 import { BRIEF_STATUS, type ProposeRequest } from "../../protocol/requests.ts";
-import { idempotencyKeyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES, stepsTooLarge, tooLarge } from "../../store/limits.ts";
+import { idempotencyKeyError, stepsTooLarge, tooLarge } from "../../store/limits.ts";
 import type { RangeChange, SessionTag } from "../../store/operations.ts";
 import { isRenewal, type Step } from "../../store/steps.ts";
 import { within } from "../../system/platform/within.ts";
-import { type CallOptions, callTimeoutOf, DEFAULT_TIMEOUT_MS, type ProposeOptions, tokenIn } from "../api/options.ts";
+import {
+  type CallOptions,
+  callTimeoutOf,
+  DEFAULT_TIMEOUT_MS,
+  type ProposeOptions,
+  RESERVE_SHARE,
+  timeoutError,
+  tokenIn,
+} from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Turn } from "../routing/call_order.ts";
-import { RESERVE_SHARE, type Router } from "../routing/router.ts";
+import type { Router } from "../routing/router.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
 import { judgeClosed, judgeOpened, judgeProposed, judgeStatus, noAnswer, nodeTimeoutMs } from "../transport/answers.ts";
 import type { BestResponse } from "../transport/failover.ts";
@@ -42,6 +50,12 @@ export const NOT_ITS_TURN: ProposeOutcome = {
   node: null,
 };
 const OUT_OF_ORDER: ProposeOutcome = { ...NOT_ITS_TURN, code: "out_of_order" };
+
+const CUT_OFF: ProposeOutcome = {
+  outcome: "unknown",
+  reason: `the client was closed before the answer came; ${MAY_BE_CHOSEN}`,
+  node: null,
+};
 
 type Update = Omit<ProposeRequest["update"], "session">;
 /** An update that has no session yet. */
@@ -93,7 +107,7 @@ export async function retryValue(
   if (expectInstance !== undefined) write.expectInstance = expectInstance;
   const { idempotencyKey } = Object.assign(write, options[COMMAND_FIELDS]);
   const reason = idempotencyKey === undefined ? null : idempotencyKeyError(idempotencyKey);
-  if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", code: "argument", node: null };
+  if (reason !== null) return wrongArgument(reason);
   const outcome = await propose(write, options);
   if (outcome.outcome !== "not_chosen" || outcome.code !== "unavailable") return outcome;
   const attempt = (options: CallOptions) => propose(write, options);
@@ -112,15 +126,6 @@ export function proposeSteps(
   return proposeUpdate(router, write, options, turn);
 }
 
-export async function setQuota(router: Router, quota: number, options: CallOptions): Promise<ProposeOutcome> {
-  if (!Number.isInteger(quota) || quota < MIN_QUOTA_BYTES || quota > MAX_QUOTA_BYTES) {
-    throw new RangeError(
-      `the quota is ${quota}: use a whole number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`,
-    );
-  }
-  return await proposeUpdate(router, { value: null, steps: [], quota }, options, null);
-}
-
 /**
  * Proposes one update in a session, so that it is applied only once however often it is sent. If a session is idle, the
  * request leaves before this returns. The caller ends the turn.
@@ -131,7 +136,8 @@ export async function proposeUpdate(
   options: CallOptions,
   turn: Turn | null,
 ): Promise<ProposeOutcome> {
-  if (router.refuses(options)) return await notSent(router);
+  const refusal = refusalOfWrite(router, options);
+  if (refusal !== null) return await refusal;
   const { epoch } = router.tracker;
   const { steps } = write;
   const largeBytes = largeBytesOf(write);
@@ -166,6 +172,7 @@ async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
     acquiredAtMs = performance.now();
   }
   const withoutDecision = (answer: BestResponse<ProposeOutcome> | null): ProposeOutcome => {
+    if (answer === null && router.exchange.closed && router.exchange.local === undefined) return { ...CUT_OFF };
     const outcome = outcomeOf(
       answer,
       nodes,
@@ -208,7 +215,7 @@ async function attempt(router: Router, job: Job): Promise<ProposeOutcome> {
     }
     const after = typeof ahead === "object" ? ahead : undefined;
     if (epoch !== tracker.epoch && namesEarlierWrite(write)) return OTHER_CLUSTER;
-    if (router.isStopping && router.exchange.closed) return await notSent(router);
+    if (router.exchange.closed) return await notSent(router);
     const request = {
       operation: "propose",
       update: { ...write, session },
@@ -275,6 +282,17 @@ export function outcomeOf(
   return { outcome: "unknown", reason, node: null };
 }
 
-export async function notSent(router: Router): Promise<ProposeOutcome> {
+/** Returns the outcome of a write that must not be sent; `null` if it may be. */
+export function refusalOfWrite(router: Router, options: CallOptions): ProposeOutcome | Promise<ProposeOutcome> | null {
+  const reason = timeoutError(options);
+  if (reason !== null) return wrongArgument(reason);
+  return router.refuses(options) ? notSent(router) : null;
+}
+
+function wrongArgument(reason: string): ProposeOutcome {
+  return { outcome: "not_chosen", reason, cause: "refused", code: "argument", node: null };
+}
+
+async function notSent(router: Router): Promise<ProposeOutcome> {
   return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
 }

@@ -19,6 +19,7 @@ import {
   COMPLETES,
   DEFAULT_TIMEOUT_MS,
   ON_PAUSE,
+  RESERVE_SHARE,
   ROUTER,
   type UrlOptions,
   withTimeLeft,
@@ -28,11 +29,12 @@ import { type Judge, localAddress, type Verdict } from "../transport/answers.ts"
 import { pause } from "../transport/call_timers.ts";
 import { Exchange, type Pending, type Question, type Transport } from "../transport/exchange.ts";
 import { type BestResponse, Failover, type FailoverListener, type FailoverOptions } from "../transport/failover.ts";
-import { LongTask } from "../transport/long_task.ts";
+import type { LongTask } from "../transport/long_task.ts";
 import { isLongPoll } from "../transport/timing.ts";
 import { SocketTransport } from "../transport/socket_transport.ts";
 import { CallOrder } from "./call_order.ts";
 import { ClusterTracker, NodeList, SURVEY_MS } from "./cluster_tracker.ts";
+import { ReadWindow } from "./read_window.ts";
 import { SessionPool } from "./sessions.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
@@ -44,8 +46,6 @@ export const AWAY_MS = 2000;
 /** The backoff of a call that is `unavailable`. */
 const FIRST_PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1000;
-/** The share of the timeout that is left for the last attempt. A timeout would make a definite refusal `unknown`. */
-export const RESERVE_SHARE = 1 / 5;
 /** Further calls are refused at once, so that they cannot crowd out the HTTP service's other requests. */
 const MAX_PAUSED = 256;
 /** Without this delay, a caller that retries in a loop would keep the event loop from finishing the other calls. */
@@ -53,6 +53,7 @@ const STOPPED_PAUSE_MS = 10;
 /** How long `drain` waits for reads. One that is cut off can safely be refused, and without a quorum none ends. */
 const DRAIN_READS_MS = 250;
 const DRAIN_POLL_MS = 4;
+const CLOSED = "the client is closed: await its calls before close, or open a new one";
 const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { ...BRIEF_STATUS, reach: true };
 
@@ -64,12 +65,13 @@ export function routerOf(client: { readonly [ROUTER]: unknown }): Router {
 export class Router implements FailoverListener {
   readonly exchange: Exchange;
   readonly tracker: ClusterTracker;
+  readonly reads: ReadWindow;
   /** Discarded when the cluster is replaced. */
   readonly sessions: SessionPool = new SessionPool();
   readonly order: CallOrder = new CallOrder();
   /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
-  /** Set once the node that owns this client stops. New calls are then refused. */
+  /** Set once the client is closed, or the node that owns it stops. New calls are then refused. */
   isStopping = false;
   /** The number of batches of queries that wait for the local node without a request. */
   directReads = 0;
@@ -83,7 +85,10 @@ export class Router implements FailoverListener {
     const router =
       await ("nodes" in options && options.nodes ? Router.#atNodes(options) : Router.#atUrls(options as UrlOptions));
     const { taskTimeoutMs } = options;
-    if (taskTimeoutMs !== undefined) router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
+    if (taskTimeoutMs !== undefined) {
+      const { LongTask } = await import("../transport/long_task.ts");
+      router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
+    }
     router.order.isEnabled = taskTimeoutMs === undefined && !("isShared" in options && options.isShared);
     return router;
   }
@@ -133,9 +138,11 @@ export class Router implements FailoverListener {
       },
     });
     this.exchange = new Exchange(nodes.book, this.tracker, localNode, connect);
+    this.reads = new ReadWindow(this.exchange.timers);
   }
 
   close(): void {
+    this.isStopping = true;
     this.tracker.close();
     this.exchange.close();
   }
@@ -160,7 +167,7 @@ export class Router implements FailoverListener {
     );
   }
 
-  /** Whether a request with these options comes too late, because the local node stops. */
+  /** Whether a request with these options comes too late, because the client or the local node stops. */
   refuses(options: object): boolean {
     return this.isStopping && (this.exchange.closed || !(COMPLETES in options));
   }
@@ -173,10 +180,11 @@ export class Router implements FailoverListener {
     return outcome.finally(() => this.#compoundWrites--);
   }
 
-  /** Returns the details of the refusal for a call that has had no effect, because the local node stops. */
+  /** Returns the details of the refusal for a call that has had no effect, because the client or its node stops. */
   async stopRefusal(): Promise<{ reason: string; cause: "busy"; code: OutcomeCode }> {
     await sleep(STOPPED_PAUSE_MS, true);
-    const reason = `node ${this.exchange.local?.name} is shutting down: try again at another node`;
+    const { local } = this.exchange;
+    const reason = local ? `node ${local.name} is shutting down: try again at another node` : CLOSED;
     return { reason, cause: "busy", code: "unavailable" };
   }
 
@@ -280,12 +288,12 @@ export class Router implements FailoverListener {
   }
 
   /**
-   * Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout, and
-   * a stopping node may cut it short.
+   * Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. A
+   * stop or a replaced cluster cuts it short.
    */
   waitedMs(timeoutMs: number, untilMs: number): number {
-    const overtimeMs = this.#task?.isUnderWay || this.isStopping ? performance.now() - untilMs : 0;
-    return timeoutMs + 100 * Math.round(overtimeMs / 100);
+    const overtimeMs = Math.min(performance.now() - untilMs, this.#task?.isUnderWay ? Infinity : 0);
+    return Math.max(timeoutMs + 100 * Math.round(overtimeMs / 100), 0);
   }
 
   /** Prefers the node that has answered, unless it is time to return to the local node. */

@@ -1,4 +1,5 @@
 // The sessions of a client. Each can have one outstanding update.
+import { Queue } from "../../common/queue.ts";
 import type { SessionTag } from "../../store/operations.ts";
 import { platform } from "../../system/platform/platform.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
@@ -12,6 +13,12 @@ export const MAX_OUTSTANDING = 64;
  */
 const MAX_IDLE_MS = 10_000;
 
+interface Waiter {
+  readonly untilMs: number;
+  readonly timeoutMs: number;
+  readonly finish: (granted: boolean) => void;
+}
+
 export class SessionPool {
   /** The ordered updates whose outcome is unknown. They could still take effect, until their sessions are closed. */
   readonly abandoned: Set<SessionTag> = new Set();
@@ -20,7 +27,7 @@ export class SessionPool {
   /** The most recently used session is last. */
   #idle: { readonly tag: SessionTag; readonly usedAtMs: number }[] = [];
   #outstanding = 0;
-  #waiting = new Map<(granted: boolean) => void, { readonly untilMs: number; readonly timeoutMs: number }>();
+  readonly #waiting = new Queue<Waiter>();
 
   get hasOutstanding(): boolean {
     return this.#outstanding > 0;
@@ -38,11 +45,12 @@ export class SessionPool {
     return new Promise((resolve) => {
       const finish = (granted: boolean) => {
         stopTimer();
-        this.#waiting.delete(finish);
+        this.#waiting.delete(waiter);
         resolve(granted);
       };
       const stopTimer = platform.startTimer(timeoutMs, () => finish(false));
-      this.#waiting.set(finish, { untilMs: performance.now() + timeoutMs, timeoutMs });
+      const waiter: Waiter = { untilMs: performance.now() + timeoutMs, timeoutMs, finish };
+      this.#waiting.add(waiter);
     });
   }
 
@@ -67,7 +75,8 @@ export class SessionPool {
   release(tag: SessionTag | null, acquiredAtMs: number): void {
     const nowMs = performance.now();
     if (tag !== null) this.#idle.push({ tag, usedAtMs: nowMs });
-    for (const [finish, { untilMs, timeoutMs }] of this.#waiting) {
+    for (let waiter; (waiter = this.#waiting.shift()) !== undefined;) {
+      const { finish, untilMs, timeoutMs } = waiter;
       // An update sent just before its deadline would end as unknown. Failing it here gives a definite "not chosen".
       const hasTime = untilMs - nowMs > Math.min(Math.max(3 * (nowMs - acquiredAtMs), timeoutMs / 5), timeoutMs / 2);
       finish(hasTime);

@@ -74,7 +74,8 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
  */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (wireCauseOf(response) === undefined ? "busy" : "refused");
-  const details = { ...permanentCause(response), ...(isRefusalCode(codeOf(response)) && detailOf(response)) };
+  const hasDetail = isRefusalCode(codeOf(response)) || wireCauseOf(response) === "invalid";
+  const details = { ...permanentCause(response), ...(hasDetail && detailOf(response)) };
   return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...details };
 }
 
@@ -87,6 +88,7 @@ function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknow
   if ("data" in response) return { data: tryParse(response.data!) };
   // The transport passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
+  if (wireCauseOf(response) === "invalid") return { code: "argument" };
   const code = codeOf(response);
   if ("stopsAll" in response) return { code: "unavailable", stopsAll: true };
   if (code === "out_of_order") return { code };
@@ -140,7 +142,7 @@ export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcom
     ...detailOf(response),
   } as const;
   const grace = (wireCauseOf(response) === "refused" || value.code === "unavailable") && { graceMs: THROWN_GRACE_MS };
-  return { kind: "refusal", value, isClusterWide: value.unsupported === true, ...grace };
+  return { kind: "refusal", value, isClusterWide: cause === "too_large" || value.unsupported === true, ...grace };
 }
 
 /** Takes the first response, and returns it if it is a status. */

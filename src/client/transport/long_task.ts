@@ -1,3 +1,4 @@
+import { MAX_TIMEOUT_MS } from "../../store/limits.ts";
 import { platform } from "../../system/platform/platform.ts";
 import { nodeTimeoutMs } from "./answers.ts";
 import type { Question } from "./exchange.ts";
@@ -8,8 +9,6 @@ import { isLongPoll } from "./timing.ts";
 const SILENT_TIMEOUTS = 2;
 /** How many timeouts a request may take in total. */
 const MAX_TIMEOUTS = 12;
-/** Nodes refuse a longer timeout. */
-const MAX_WAIT_MS = 86_400_000;
 /** The pause between two checks for a quorum, as a fraction of the timeout. */
 const CHECK_INTERVAL = 1 / 5;
 
@@ -51,7 +50,7 @@ export class LongTask {
       });
     let stopGiveUp = giveUpLater();
     let stopCheck = checkLater();
-    const waitMs = Math.min(MAX_TIMEOUTS * this.timeoutMs, MAX_WAIT_MS);
+    const waitMs = Math.min(MAX_TIMEOUTS * this.timeoutMs, MAX_TIMEOUT_MS);
     // A timeout of 0 asks for changes without waiting.
     const longer = "timeoutMs" in request && request.timeoutMs > 0
       ? { ...request, timeoutMs: nodeTimeoutMs(waitMs) }

@@ -1,13 +1,13 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { CommandPlace } from "../../store/state_machine.ts";
-import { roundsNumber, tryParse } from "../../common/json.ts";
-import { type AnswerTaker, withoutArgument } from "../run/call.ts";
+import { isDeeperThan, roundsNumber, tryParse } from "../../common/json.ts";
+import { type AnswerOptions, withoutArgument } from "../run/call.ts";
 import { invalidArgument, machineFailure, RefusalError, usageHint } from "../../store/refusals.ts";
 import type { SingleCall } from "../../store/operations.ts";
-import { MAX_MACHINE_RESULT_BYTES, utf8Bytes } from "../../store/limits.ts";
+import { MAX_ARGUMENT_DEPTH } from "../../store/limits.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./collection_types.ts";
-import { checkedJson } from "./plain_json.ts";
+import { ANSWER, checkedJson, encodeFor, RESULT } from "./plain_json.ts";
 import { Random } from "./random.ts";
 import { isPromise } from "../../common/realm.ts";
 
@@ -16,15 +16,16 @@ export type Call = readonly [name: string, argument?: unknown];
 /** Maximum characters of the input quoted in an error. */
 const MAX_QUOTED = 60;
 
-/** Maximum nesting of an argument. A deeper one could overflow the stack. */
-const MAX_DEPTH = 64;
+const UNLIMITED_ANSWER = { ...ANSWER, maxBytes: Infinity };
+
+const LIST_OF_CALLS = /^\s*\[\s*\[/;
 
 /** Returns the commands that a value contains. Throws if one of them does not exist. */
 export function parseCommands(
   value: string,
   names: readonly string[],
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
-  const json = names.includes(value) ? [value] : tryParse(value);
+  const json = parseCall(value, names);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
   const calls = (isList ? json : [json]) as Call[];
   for (const call of calls) validateCall("command", call, value, names);
@@ -34,7 +35,7 @@ export function parseCommands(
 
 /** Returns the query that a key contains. Throws if it does not exist. */
 export function parseQuery(key: string, names: readonly string[]): Call {
-  const call = validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names);
+  const call = validateCall("query", parseCall(key, names), key, names);
   refuseRounding(key);
   return call;
 }
@@ -45,12 +46,17 @@ export function refuseRounding(text: string): void {
   throw invalidArgument("the argument has a number above 2^53 that would be rounded: send it as a string");
 }
 
-function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
-  if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
-    // Each level takes two characters.
-    if (text.length > 2 * MAX_DEPTH) checkArgument(call[1], 0);
-    return call as unknown as Call;
+function parseCall(text: string, names: readonly string[]): unknown {
+  if (names.includes(text)) return [text];
+  // A call is one level, and a list of calls another.
+  if (isDeeperThan(text, MAX_ARGUMENT_DEPTH + (LIST_OF_CALLS.test(text) ? 2 : 1))) {
+    throw invalidArgument(`the argument is nested more than ${MAX_ARGUMENT_DEPTH} levels deep`);
   }
+  return tryParse(text);
+}
+
+function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
+  if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) return call as unknown as Call;
   const hasExtraArguments = Array.isArray(call) && call.length > 2;
   const shown = kind === "query" ? withoutArgument(text) + (hasExtraArguments ? " with several arguments" : "") : text;
   const quoted = shown.length > MAX_QUOTED ? `${shown.slice(0, MAX_QUOTED)}...` : shown;
@@ -58,12 +64,6 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
     code: hasExtraArguments ? "argument" : "unknown_name",
     text: `${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`,
   });
-}
-
-function checkArgument(part: unknown, depth: number): void {
-  if (typeof part !== "object" || part === null) return;
-  if (depth >= MAX_DEPTH) throw invalidArgument(`the argument is nested more than ${MAX_DEPTH} levels deep`);
-  for (const inner of Object.values(part)) checkArgument(inner, depth + 1);
 }
 
 type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Pick<Moment, "now">) => unknown>>;
@@ -94,15 +94,16 @@ export class Handlers {
     for (const [name, argument] of calls) {
       const result = synchronous(name, this.#commands[name]!(stateAt(results.length), argument, context));
       // Nobody gets the result of a timer.
-      results.push(command.kind === "command" ? checkedJson("the answer", result, "answer") : null);
+      results.push(command.kind === "command" ? result : null);
     }
-    return withinResultLimit(JSON.stringify(isList ? results : results[0]));
+    return encodeFor(RESULT, isList ? results : results[0]);
   }
 
-  query(state: unknown, key: string, place: CommandPlace, taker?: AnswerTaker): string | null {
+  query(state: unknown, key: string, place: CommandPlace, { taker, isLimited }: AnswerOptions = {}): string | null {
     const [name, argument] = parseQuery(key, this.names.queries);
     const result = synchronous(name, this.#queries[name]!(state, argument, momentOfQuery(place)), "query");
-    return taker?.take(result) ? null : JSON.stringify(checkedJson("the answer", result, "answer")) ?? null;
+    if (taker?.take(result)) return null;
+    return JSON.stringify(checkedJson(isLimited ? ANSWER : UNLIMITED_ANSWER, result)) ?? null;
   }
 }
 
@@ -113,14 +114,6 @@ function refuseMisplacedKey([name, argument]: Call, call: SingleCall): void {
   if (others.length !== 1 || others[0] !== "idempotencyKey") return;
   throw invalidArgument(
     `${name} declares no argument, and options come third: use do("${name}", undefined, { idempotencyKey })`,
-  );
-}
-
-export function withinResultLimit(result: string | undefined): string | undefined {
-  const bytes = utf8Bytes(result ?? "");
-  if (bytes <= MAX_MACHINE_RESULT_BYTES) return result;
-  throw machineFailure(
-    `the result takes ${bytes} bytes, and ${MAX_MACHINE_RESULT_BYTES} is the limit: use a query for the rest`,
   );
 }
 

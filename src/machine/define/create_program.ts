@@ -99,7 +99,7 @@ export function createProgram(catalog: Catalog): Program {
       echoed?.check(keys);
       return result;
     },
-    query: (keys, key, place, taker) => handlers.query(catalog.open(keys, keys.unlisted?.[0]), key, place, taker),
+    query: (keys, key, place, options) => handlers.query(catalog.open(keys, keys.unlisted?.[0]), key, place, options),
     inspect(saved) {
       const { rows } = new Contents();
       rows.load(saved);

@@ -2,7 +2,7 @@
 // describe a schema. A field that the output lacks may also have been renamed by a transform, so the value is validated
 // again to see whether the schema reads that field by name. If in doubt, it is validated with that field spoilt: the
 // schema ignores the field if that makes no difference.
-import { isObjectPrototype } from "../../common/json.ts";
+import { isObjectPrototype } from "../../common/json_check.ts";
 import { type Path, type StandardSchema, validate, type Validation, valueAt } from "./schema.ts";
 
 export type Field = readonly (string | number)[];

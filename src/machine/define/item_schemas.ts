@@ -2,7 +2,8 @@
 // that a newer release has written. So an item fits only if the output adds and changes nothing, or the code would see
 // something other than its types say.
 import { attempt } from "../../common/error_text.ts";
-import { fromJson, isObjectPrototype } from "../../common/json.ts";
+import { fromJson } from "../../common/json.ts";
+import { isObjectPrototype } from "../../common/json_check.ts";
 import { decodeKey } from "./key_encoding.ts";
 import type { Misfit } from "./misfits.ts";
 import { formatPath, type Path, type StandardSchema, validate, type Validation, valueAt } from "./schema.ts";

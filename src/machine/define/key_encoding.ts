@@ -3,7 +3,9 @@
 // "!" ends each part of a list, and "#" starts a number. Text escapes every character up to "%", so it sorts after
 // both. A letter gives a number's length: [42, "a b"] becomes `#b42!a%20b!`. A negative number has a capital letter and
 // complemented digits.
-import { failureQuoting } from "../../store/refusals.ts";
+import { quoteJson } from "../../common/json_check.ts";
+import { MAX_CALL_WEIGHT } from "../../store/limits.ts";
+import { failureQuoting, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import type { Key } from "./collection_types.ts";
 
 export type PartEncoder = (part: unknown) => string;
@@ -19,7 +21,7 @@ const unescape = (escaped: string): string => String.fromCharCode(parseInt(escap
 function encodePart(part: unknown): string {
   if (typeof part === "string") return ESCAPED.test(part) ? part.replace(/[^&-\uffff]/g, escape) : part;
   if (typeof part !== "number" || !Number.isSafeInteger(part)) {
-    const given = typeof part === "object" ? JSON.stringify(part) : String(part);
+    const given = typeof part === "object" ? quoteJson(part) : String(part);
     throw failureQuoting(given, (it) => `a key must be text, a whole number or a list of them, not ${it}`);
   }
   const digits = String(Math.abs(part));
@@ -35,7 +37,7 @@ export function encodeIndexPart(part: unknown): string {
   if (typeof part === "string" || Number.isSafeInteger(part)) return encodePart(part);
   if (typeof part === "boolean") return part ? "#1" : "#0";
   if (typeof part !== "number" || Number.isNaN(part)) {
-    const given = typeof part === "object" ? JSON.stringify(part) : String(part);
+    const given = typeof part === "object" ? quoteJson(part) : String(part);
     throw failureQuoting(
       given,
       (it) => `a key of an index must be a list of text, numbers and booleans, and cannot have ${it}`,
@@ -56,7 +58,11 @@ function decodePart(text: string): string | number {
 export function encodeKey(key: unknown, isBound = false, encode: PartEncoder = encodePart): string {
   if (!Array.isArray(key) || (key.length === 0 && !isBound)) return encodePart(key);
   let text = "";
-  for (const part of key) text += `${encode(part)}!`;
+  for (const part of key) {
+    text += `${encode(part)}!`;
+    // A list can hold one long text many times.
+    if (text.length > MAX_CALL_WEIGHT) throw new RefusalError(REFUSALS.callTooLarge(MAX_CALL_WEIGHT));
+  }
   return text;
 }
 

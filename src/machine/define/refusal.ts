@@ -1,7 +1,6 @@
 import { fromJson } from "../../common/json.ts";
-import { MAX_REFUSAL_DATA_BYTES, utf8Bytes } from "../../store/limits.ts";
 import { machineFailure, markRefusal, REFUSALS } from "../../store/refusals.ts";
-import { checkedJson } from "./plain_json.ts";
+import { encodeFor, REFUSAL_DATA } from "./plain_json.ts";
 
 /**
  * Refuses a command or query with data for the caller, whose error or outcome then has `kind: "refusal"` and this
@@ -45,17 +44,8 @@ export class Refusal extends Error {
       );
     }
     this.name = "Refusal";
-    const json = encode(data);
+    const json = encodeFor(REFUSAL_DATA, data) ?? "null";
     this.data = fromJson(json);
     markRefusal(this, { code: "machine", data: json });
   }
-}
-
-function encode(data: unknown): string {
-  const json = JSON.stringify(checkedJson("the data of a Refusal", data, "answer")) ?? "null";
-  const bytes = utf8Bytes(json);
-  if (bytes <= MAX_REFUSAL_DATA_BYTES) return json;
-  throw machineFailure(
-    `the data of a Refusal takes ${bytes} bytes, and ${MAX_REFUSAL_DATA_BYTES} is the limit: use a query for the rest`,
-  );
 }

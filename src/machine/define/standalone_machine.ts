@@ -60,9 +60,7 @@ export class StandaloneMachine implements Replicable {
   ask(...call: unknown[]): unknown {
     const query = encodeCall(call);
     if (this.hasNodeLimits) checkQuery(query);
-    const answer = this.read(query);
-    if (this.hasNodeLimits) checkAnswer(answer);
-    return fromJson(answer ?? "null");
+    return fromJson(this.read(query, this.hasNodeLimits) ?? "null");
   }
 
   /** Runs a call in an instance of its own, and returns its result. */
@@ -150,10 +148,10 @@ export class StandaloneMachine implements Replicable {
     return outcome.result === undefined ? { applied: true } : { applied: true, result: outcome.result };
   }
 
-  read(key: string): string | null {
+  read(key: string, isLimited = false): string | null {
     if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
     this.#data.indexes.finish();
-    if (isQuery(key)) return this.#data.query(new Call("query", key), this[PLACE]);
+    if (isQuery(key)) return this.#data.query(Object.assign(new Call("query", key), { isLimited }), this[PLACE]);
     return this.#store.rows.get(key)?.[1] ?? null;
   }
 
@@ -195,8 +193,8 @@ export class StandaloneMachine implements Replicable {
 }
 
 function encodeCall(call: readonly unknown[]): string {
-  const problem = argumentError(call[1]);
-  if (problem !== null) throw invalidArgument(problem);
+  const problem = argumentError(call[1], Infinity);
+  if (problem !== null) throw invalidArgument(problem.reason);
   return JSON.stringify(withoutUndefined(call));
 }
 
@@ -206,20 +204,12 @@ function encodeCall(call: readonly unknown[]): string {
 const SESSION = "x".repeat(80);
 
 function checkCommand(value: string): void {
-  checkSize("command", { value, session: SESSION }, "split its argument");
+  const bytes = jsonBytes({ value, session: SESSION });
+  if (bytes <= MAX_UPDATE_BYTES) return;
+  throw new Error(`the command takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit: split its argument`);
 }
 
 function checkQuery(query: string): void {
   const problem = queryTooLong(query);
   if (problem !== null) throw new Error(problem);
-}
-
-function checkAnswer(answer: string | null): void {
-  checkSize("answer", answer, "return it in pages");
-}
-
-function checkSize(what: string, data: unknown, advice: string): void {
-  const bytes = jsonBytes(data);
-  if (bytes <= MAX_UPDATE_BYTES) return;
-  throw new Error(`the ${what} takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit: ${advice}`);
 }

@@ -1,6 +1,7 @@
 // An entry of an index is "/", the index key, the item's ID, "!" and, if the item's key is a list, its length. The
 // length tells apart two items whose entries differ only in where the index key ends.
-import { findNonJson, fromJson } from "../../common/json.ts";
+import { fromJson } from "../../common/json.ts";
+import { findNonJson, quoteJson } from "../../common/json_check.ts";
 import type { Key } from "../define/collection_types.ts";
 import { decodeKey, encodeIndexPart, encodeKey } from "../define/key_encoding.ts";
 import { failureQuoting, machineFailure } from "../../store/refusals.ts";
@@ -11,6 +12,7 @@ import { Refusal } from "../define/refusal.ts";
 
 export const ENTRY_START = "/";
 const MAX_ENTRY_LENGTH = 2048;
+const MAX_SHOWN_PARTS = 100;
 
 export interface DeclaredIndex {
   readonly name: string;
@@ -28,9 +30,11 @@ function isIndexPart(part: unknown): boolean {
 
 /** JSON would show a `Date` as text, and `NaN` as `null`. */
 function describeInvalid(parts: unknown): string {
-  const describe = (part: unknown): string =>
-    Array.isArray(part) ? "a list" : findNonJson(part) ?? String(JSON.stringify(part));
-  return Array.isArray(parts) ? `[${parts.map(describe).join(",")}]` : describe(parts);
+  const describe = (part: unknown): string => {
+    const found = Array.isArray(part) ? "a list" : findNonJson(part, MAX_ENTRY_LENGTH);
+    return typeof found === "string" ? found : quoteJson(part);
+  };
+  return Array.isArray(parts) ? `[${parts.slice(0, MAX_SHOWN_PARTS).map(describe).join(",")}]` : describe(parts);
 }
 
 /** Returns `null` for an item that the index leaves out. */

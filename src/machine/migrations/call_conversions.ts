@@ -1,5 +1,5 @@
-import { type Call, parseCommands, parseQuery, synchronous, withinResultLimit } from "../define/calls.ts";
-import { checkedJson } from "../define/plain_json.ts";
+import { type Call, parseCommands, parseQuery, synchronous } from "../define/calls.ts";
+import { ANSWER, checkedJson, encodeFor, ITEM, RESULT } from "../define/plain_json.ts";
 import type { CallConversion, Schema } from "../define/collection_types.ts";
 import type { KeyedDefinition } from "../define/option_types.ts";
 import { type CallChanges, changeIn, isListed, isNewName, parseCallName } from "./call_changes.ts";
@@ -37,7 +37,7 @@ function convertPart(conversions: readonly CallConversion[], part: "argument" | 
     if (convert === undefined) return value;
     const run = (old: unknown): unknown => {
       const result = synchronous(`the conversion of an ${part}`, convert(old as never), "call");
-      return checkedJson(`the converted ${part}`, result, part === "answer" ? part : "value");
+      return checkedJson({ ...part === "answer" ? ANSWER : ITEM, subject: `the converted ${part}` }, result);
     };
     // An old caller never had the fields that the conversion of an answer leaves out.
     const converted = part === "answer" ? run(value) : convertChecked(value, run, drops);
@@ -183,8 +183,7 @@ export class CallConversions {
     const parsed = result === undefined ? undefined : fromJson(result);
     const answers = (isList ? parsed as unknown[] : [parsed])
       .map((answer, position) => convertPart(paths[position]!.conversions.toReversed(), "answer", answer));
-    const json: string | undefined = JSON.stringify(isList ? answers : answers[0]);
-    return table === "commands" ? withinResultLimit(json) : json;
+    return encodeFor(table === "commands" ? RESULT : ANSWER, isList ? answers : answers[0]);
   };
 }
 

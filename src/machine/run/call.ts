@@ -2,7 +2,8 @@
 // calls from other writes and reads, and takes their text apart for nodes and clients.
 import type { BatchCall, CommandCall, Invocation } from "../../store/operations.ts";
 import type { ClientUpdate } from "../../protocol/requests.ts";
-import { findNonJson, tryParse } from "../../common/json.ts";
+import { tryParse } from "../../common/json.ts";
+import { findNonJson, TOO_LARGE } from "../../common/json_check.ts";
 
 /** Returns whether a machine takes a client's update as a command. */
 export function isCommand({ key, steps }: Pick<ClientUpdate, "key" | "steps">): boolean {
@@ -14,10 +15,16 @@ export function withoutUndefined(call: readonly unknown[]): readonly unknown[] {
   return call.length === 2 && call[1] === undefined ? [call[0]] : call;
 }
 
-/** Returns why JSON cannot carry an argument; `null` if it can. */
-export function argumentError(argument: unknown): string | null {
-  const part = findNonJson(argument);
-  return part && `the argument contains ${part}: use only plain JSON`;
+/** Returns why a call cannot carry an argument; `null` if it can, as far as that shows without encoding it. */
+export function argumentError(
+  argument: unknown,
+  maxBytes: number,
+): Readonly<{ reason: string; cause: "refused" | "too_large" }> | null {
+  const part = findNonJson(argument, maxBytes);
+  if (part === null) return null;
+  if (part !== TOO_LARGE) return { reason: `the argument contains ${part}: use only plain JSON`, cause: "refused" };
+  const reason = `the argument takes more than ${maxBytes} bytes as JSON, which is the limit: split it`;
+  return { reason, cause: "too_large" };
 }
 
 /** Returns whether a machine takes a read of this key as a query. */
@@ -55,6 +62,12 @@ export interface AnswerTaker {
   take(answer: unknown): boolean;
 }
 
+export interface AnswerOptions {
+  readonly taker?: AnswerTaker | undefined;
+  /** Whether the answer must fit in a message. */
+  readonly isLimited?: boolean;
+}
+
 /**
  * A command or query. Its name and version are read at once. Its argument may be long, and is parsed on demand. The
  * text may be anything, because only the machine decides whether a call is valid.
@@ -72,6 +85,8 @@ export class Call {
   readonly unbound: string;
   /** Set if a query's caller can use the answer as an object. */
   taker: AnswerTaker | undefined;
+  /** Set for a query of a client. A direct read of a machine has no limit on its answer. */
+  isLimited = false;
 
   /** `token` is the name of the HTTP token that has sent the call. */
   constructor(

@@ -11,6 +11,8 @@ import { builtInOf, runBuiltIn } from "./built_ins.ts";
 import type { Call } from "./call.ts";
 import type { ReadSet } from "./queries/read_set.ts";
 import { Workspace } from "./workspace.ts";
+import { ANSWER, tooLargeFor } from "../define/plain_json.ts";
+import { valueBytes } from "../../store/sizes.ts";
 
 /** A machine's rows, as one build of it sees them. This class only reads them. */
 export class MachineData {
@@ -60,8 +62,15 @@ export class MachineData {
     const mayRead = isDirect && blocker?.kind === "other" && layout.steps.length === 0 && !this.isUnfit();
     if (!mayRead) this.checkVersion();
     // The conversion for an older caller needs the answer as text.
-    const taker = keys.dataVersion > (call.binding?.version ?? Infinity) ? undefined : call.taker;
-    const run = (text: string): string | undefined => this.program.query(keys, text, place, taker) ?? undefined;
-    return keys.run(this.program, call, () => runBound(this.program, keys, call, run)) ?? null;
+    const options = keys.dataVersion > (call.binding?.version ?? Infinity) ? { isLimited: call.isLimited } : call;
+    const run = (text: string): string | undefined => this.program.query(keys, text, place, options) ?? undefined;
+    const answer = keys.run(this.program, call, () => runBound(this.program, keys, call, run)) ?? null;
+    if (call.isLimited && isTooLarge(answer)) throw tooLargeFor(ANSWER);
+    return answer;
   }
+}
+
+/** An answer travels as a string within JSON, where each of its characters takes at most three bytes. */
+function isTooLarge(answer: string | null): boolean {
+  return answer !== null && 3 * answer.length + 2 > ANSWER.maxBytes && valueBytes(answer) > ANSWER.maxBytes;
 }

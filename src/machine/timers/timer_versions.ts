@@ -1,7 +1,7 @@
 // A timer is converted when it runs, so `calls` adds no step to a migration. From the first switch on, a timer's row
 // states the version of its call: `[NAME, ARGUMENT, { version }]`. A version without a list leaves timers as they are.
 import { type Call, synchronous } from "../define/calls.ts";
-import { checkedJson } from "../define/plain_json.ts";
+import { checkedJson, ITEM } from "../define/plain_json.ts";
 import { callAfter, type CallConversions, type ConversionPath, isConvertible } from "../migrations/call_conversions.ts";
 import type { DeployRecord, Item, Keys, PlannedStep, UnlistedCall } from "../program.ts";
 import { convertChecked } from "../migrations/lost_fields.ts";
@@ -45,7 +45,7 @@ export function changesOlderTimers(
 /** Runs the function of an `eachTimer`. */
 export function convertedBy({ run, drops }: DeclaredStep, argument: unknown): unknown {
   const convert = (old: unknown): unknown =>
-    checkedJson("the converted argument", synchronous("its function", run(old), "migration"));
+    checkedJson({ ...ITEM, subject: "the converted argument" }, synchronous("its function", run(old), "migration"));
   const converted = convertChecked(argument, convert, drops);
   if (converted !== undefined || argument === undefined) return converted;
   throw new Error("the conversion has returned nothing: return the new argument");

@@ -1,12 +1,11 @@
 import { addHold, paddedTime, removeHold, SALT_KEY, TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import type { DeployRecord, Keys } from "../program.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
-import { MAX_TIMER_BYTES, utf8Bytes } from "../../store/limits.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import { revisionAt } from "../../store/steps.ts";
-import { checkedJson } from "../define/plain_json.ts";
+import { encodeFor, TIMER } from "../define/plain_json.ts";
 import type { Timers } from "../define/collection_types.ts";
-import { failureQuoting, machineFailure } from "../../store/refusals.ts";
+import { failureQuoting } from "../../store/refusals.ts";
 import { parseCommands } from "../define/calls.ts";
 import { withoutUndefined } from "../run/call.ts";
 import { type Action, ACTION_PREFIX, addAction } from "../actions/rows.ts";
@@ -98,7 +97,7 @@ export function timersOf(
 
 /** Returns the value of a timer's row. Throws unless it is a valid call of one of these commands. */
 export function timerCall(name: string, argument: unknown, commands: readonly string[], version?: number): string {
-  const value = JSON.stringify(withoutUndefined([name, checkedJson("the argument of a timer or action", argument)]));
+  const value = encodeFor(TIMER, withoutUndefined([name, argument]))!;
   try {
     parseCommands(value, commands);
   } catch (error) {
@@ -107,6 +106,5 @@ export function timerCall(name: string, argument: unknown, commands: readonly st
     // The text may be replicated, so the simulator gets the cause separately.
     throw commands.includes(name) ? failure : Object.assign(failure, { unknownTimer: name });
   }
-  if (utf8Bytes(value) <= MAX_TIMER_BYTES) return withVersion(value, argument !== undefined, version);
-  throw machineFailure(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
+  return withVersion(value, argument !== undefined, version);
 }

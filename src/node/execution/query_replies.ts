@@ -39,10 +39,9 @@ export function respondToBatch(
   nodeInstanceNumber: number,
 ): void {
   const all = runs.map((run) => batchAnswerOf(node, run));
-  const units = requester.isInProcess ? 0 : all.reduce((sum, answer) => sum + unitsOf(answer), 0);
   // Within the process there is no message, so only each single answer has a limit.
-  const fitting = requester.isInProcess ? all.map((answer) => !isTooLarge(answer) && answer) : all;
-  const answers = units <= MAX_UPDATE_BYTES / JSON_UNIT_BYTES ? fitting : withinOneMessage(all);
+  const units = requester.isInProcess ? 0 : all.reduce((sum, answer) => sum + unitsOf(answer), 0);
+  const answers = units <= MAX_UPDATE_BYTES / JSON_UNIT_BYTES ? all : withinOneMessage(all);
   const result = { result: "value", value: null, instanceNumber: null, nodeInstanceNumber, read, answers } as const;
   respond(node, requester, result, units);
 }
@@ -51,19 +50,13 @@ function unitsOf(answer: BatchAnswer): number {
   return typeof answer === "string" ? answer.length : valueBytes(answer);
 }
 
-/** A copy is far below the limit. */
-function isTooLarge(answer: BatchAnswer): boolean {
-  return typeof answer === "string" && answer.length > MAX_UPDATE_BYTES / JSON_UNIT_BYTES - 1 &&
-    valueBytes(answer) > MAX_UPDATE_BYTES;
-}
-
 function batchAnswerOf(node: ServingNode, run: QueryRun | null): BatchAnswer {
   if (run === null) return false;
   if (run.failure === null) return run.text ?? (run.copy?.json ? [run.copy.json] : null);
   // Another node may be able to answer, if it has other code, or has not crashed in this query.
   if (node.execution.runtime?.routing.isMixed) return false;
   const result = failureOf(node, run);
-  return result.cause === "refused" && result.code !== "fatal" && result;
+  return result.cause !== "busy" && result.code !== "fatal" && result;
 }
 
 function withinOneMessage(answers: readonly BatchAnswer[]): BatchAnswer[] {
@@ -92,7 +85,7 @@ function failureOf(node: ServingNode, { call, failure }: QueryRun): RefusedResul
   return {
     result: "refused",
     reason: `the state machine cannot read ${JSON.stringify(withoutArgument(call.text))}: ${reason}`,
-    cause: "refused",
+    cause: code === "too_large" ? code : "refused",
     code: routing.codeForClient(code, "queries", call.text),
     ...(data && { data }),
   };

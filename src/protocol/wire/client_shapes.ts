@@ -13,7 +13,7 @@ import {
   type RefusedResult,
   type SeenAnswer,
 } from "../requests.ts";
-import { MAX_BATCH_CALLS, MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../../store/limits.ts";
+import { MAX_BATCH_CALLS, MAX_KEY_UNITS, MAX_QUERY_UNITS, MAX_TIMEOUT_MS } from "../../store/limits.ts";
 import {
   anything,
   finite,
@@ -37,8 +37,7 @@ import { member, predecessors, proposalId } from "./peer_shapes.ts";
 import { anyCode, capacity, diagnostic, machine, peer, rules, secrets, tcpLink, transfer } from "./status_shapes.ts";
 import { detailedLease, keyChange, leaseId, quota, revision, row, steps, usage } from "./store_shapes.ts";
 
-const DAY_MS = 24 * 60 * 60 * 1000;
-const timeoutMs = whole(0, DAY_MS);
+const timeoutMs = whole(0, MAX_TIMEOUT_MS);
 const requestId = text(64, 1);
 
 const request = (fields: Keys, optional?: Keys): Validator =>

@@ -79,10 +79,7 @@ function nameOf(access: Access, pathname: string): string {
   return name;
 }
 
-/**
- * Encodes a call as a JSON array. The argument's text is inserted as it is, because serializing it again could overflow
- * the stack.
- */
+/** Encodes a call as a JSON array. The argument's text is inserted as it is, so that no number is rounded unnoticed. */
 function encodeCall(name: string, argument: Uint8Array, source: string): string {
   if (argument.length === 0) return JSON.stringify([name]);
   parseJson(argument, undefined, source);

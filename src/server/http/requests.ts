@@ -1,7 +1,8 @@
 // Parses the bodies and query parameters of requests.
 import { concat } from "../../system/platform/bytes.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { isDeeperThan } from "../../common/json.ts";
+import { MAX_ARGUMENT_DEPTH, MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import type { Validator } from "../../protocol/wire/shapes.ts";
 import { type HttpResponse, text } from "./responses.ts";
 
@@ -70,7 +71,9 @@ export async function bodyOf(request: HttpRequest, maxBytes: number = MAX_UPDATE
 
 export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.parse>[1], source = "the body"): unknown {
   try {
-    return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body), reviver);
+    const json = new TextDecoder("utf-8", { fatal: true }).decode(body);
+    if (!isDeeperThan(json, MAX_ARGUMENT_DEPTH)) return JSON.parse(json, reviver);
+    throw new RequestError(`${source} is nested more than ${MAX_ARGUMENT_DEPTH} levels deep: send a flatter one`);
   } catch (error) {
     if (error instanceof RequestError) throw error;
     throw new RequestError(`${source} is not valid JSON: ${(error as Error).message}`);

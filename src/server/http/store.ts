@@ -180,8 +180,8 @@ type Span = { readonly revision: number; readonly nodeInstanceNumber: number };
 export function readFailureResponse(failure: ReadFailure, advice?: string): HttpResponse {
   if (failure.outcome === "unknown") return json(504, failure);
   const { code: _internal, ...body } = failure;
-  if (failure.cause === "too_large" && advice) return json(413, { ...body, reason: `${failure.reason}, ${advice}` });
-  return json(503, body, TRY_AGAIN);
+  if (failure.cause !== "too_large") return json(503, body, TRY_AGAIN);
+  return json(413, advice ? { ...body, reason: `${failure.reason}, ${advice}` } : body);
 }
 
 /** HTTP status codes for writes that were not chosen. */

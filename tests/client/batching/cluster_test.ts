@@ -3,13 +3,12 @@ import { assert, assertEquals } from "../../assert.ts";
 import { answerSources, Bank, directBatches, requestSizes, tokenOf } from "./bank.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { routerOf } from "../../../src/client/routing/router.ts";
-import { openLocalClient } from "../../../src/embed/own_node.ts";
-import { parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { maxDatagramBytes } from "../../../src/system/net/datagram_socket.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { settled } from "../outcomes.ts";
-import { CLUSTER, Site } from "../../operator/site.ts";
+import { Site } from "../../operator/site.ts";
 import { systemTest } from "../../permissions.ts";
+import { embeddedClient } from "./embedded_client.ts";
 
 const times = <T>(length: number, call: (at: number) => Promise<T>) =>
   Promise.all(Array.from({ length }, (_, at) => call(at)));
@@ -63,11 +62,6 @@ siteTest("a watch gets every value that batched commands write to one item", asy
   }
   assertEquals(seen, balances.toSorted((a, b) => a - b));
 });
-
-function embeddedClient(site: Site, name: string): Promise<PaxosClient> {
-  const configuration = parseConfiguration(JSON.stringify({ ...site.config, cluster: CLUSTER }), "paxos.json");
-  return openLocalClient(site.node(name).server, { ...configuration, secretFile: site.secretFile! });
-}
 
 siteTest("each embedded node answers directly, and sees the latest command", async (site, remote) => {
   for (const name of site.nodes.keys()) {

@@ -137,14 +137,14 @@ Deno.test("on a slow network, the local node's late answer still counts", async 
   assertEquals(await own.read(), ["A", 150]);
 });
 
-Deno.test("a read ends as unknown when no node answers, or when the service closes", async () => {
+Deno.test("a read ends as unknown when no node answers, and is refused when the service closes", async () => {
   using network = new VirtualNetwork({ A: () => null, B: () => null });
   using own = await setUp(network);
   own.local.script = () => null;
   assertEquals(await own.read(), ["unknown", 5000]);
   const waiting = own.read();
   own[Symbol.dispose]();
-  assertEquals(await waiting, ["unknown", 0]);
+  assertEquals((await waiting)[0], "refused");
 });
 
 Deno.test("call timers fire on time unless they are stopped, also across a close", async () => {

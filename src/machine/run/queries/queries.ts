@@ -162,6 +162,7 @@ export class Queries {
         finish(jobs, call, null);
         continue;
       }
+      call.isLimited = true;
       const copy = call.taker = takesCopy ? new AnswerCopy() : undefined;
       const run = { call, refusal: this.screen?.(call), text: null, failure: null, tookMs: 0, copy, reads, ranAt };
       if (runs.push(run) === MAX_PER_TURN) break;
