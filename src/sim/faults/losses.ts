@@ -12,7 +12,7 @@ type MemberList = readonly Member[];
 /** The last state read from each disk. Most states are needed several times. */
 const lastRead = new WeakMap<
   Host,
-  { readonly text: string; readonly records: number; readonly state: NodeState | null }
+  { readonly text: string; readonly appends: number; readonly state: NodeState | null }
 >();
 
 /** Returns the state with which the host would start, without its store; `null` if it has none that it can read. */
@@ -87,7 +87,7 @@ export function activeMemberLists(world: World): readonly MemberList[] {
 }
 
 /**
- * Whether the disk appends its own seat in the live cluster, at its address. A rolled-back or cloned disk counts as
+ * Whether the disk records its own seat in the live cluster, at its address. A rolled-back or cloned disk counts as
  * lost.
  */
 function isSettled(host: Host, world: World): boolean {
