@@ -2,7 +2,7 @@
 import type { KvEntry, KvStep, KvWriteOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { type HttpRequest, parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
-import { isFinal } from "../http/node_view.ts";
+import { isFinal, readWhenFinal } from "../http/node_view.ts";
 import { type Body, HttpResponse, withBody } from "../http/responses.ts";
 import {
   CUT_OFF,
@@ -147,10 +147,9 @@ export function parseBody(body: Uint8Array): unknown {
 
 /** Calls `read`, which reads the node's state without a request, once no decision waits for its save. */
 export async function whenFinal<T>({ client, name, node }: StoreOptions, read: () => T): Promise<T> {
-  while (!isFinal(node)) {
-    // The node answers once it has saved.
-    if (await client.status(name, { timeoutMs: TIMEOUT_MS }) !== null) continue;
+  if (isFinal(node)) return read();
+  return await readWhenFinal(node, () => client.status(name, { timeoutMs: TIMEOUT_MS }), (status) => {
+    if (status !== null) return read();
     throw new RequestError(`node ${name} has not saved its state in time: check its disk, or ask another node`, 500);
-  }
-  return read();
+  });
 }

@@ -10,7 +10,7 @@ import { nodeFindings } from "./findings.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
-import { activityOf, defaultValueOf, isFinal, type ServerView, stateOf } from "./node_view.ts";
+import { activityOf, defaultValueOf, isFinal, readWhenFinal, type ServerView, stateOf } from "./node_view.ts";
 import type { HttpRequest, RequestHeaders } from "./requests.ts";
 import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
 import { MONITORING, OTHERS, type Shares } from "./shares.ts";
@@ -44,12 +44,8 @@ export class Monitoring {
     return this.#withStatus((status) => this.#status(access, status));
   }
 
-  /** Calls `show` while no decision waits for its save; with `null` if the node does not answer in time. */
-  async #withStatus(show: (status: StatusResult | null) => HttpResponse): Promise<HttpResponse> {
-    for (;;) {
-      const status = await this.health.status();
-      if (status === null || isFinal(this.options.observed.node)) return show(status);
-    }
+  #withStatus(show: (status: StatusResult | null) => HttpResponse): Promise<HttpResponse> {
+    return readWhenFinal(this.options.observed.node, () => this.health.status(), show);
   }
 
   #metrics(access: Access, headers: RequestHeaders, status: StatusResult | null): HttpResponse {

@@ -82,6 +82,21 @@ export function isFinal({ out }: NodeView): boolean {
 }
 
 /**
+ * Calls `read` with the node's status, at a moment when the node `isFinal`, or with `null` if it does not answer in
+ * time. The node answers `askStatus` once it has saved.
+ */
+export async function readWhenFinal<Status, T>(
+  node: NodeView,
+  askStatus: () => Promise<Status | null>,
+  read: (status: Status | null) => T,
+): Promise<T> {
+  for (;;) {
+    const status = await askStatus();
+    if (status === null || isFinal(node)) return read(status);
+  }
+}
+
+/**
  * Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong
  * values.
  */
