@@ -90,6 +90,26 @@ longTest("doctor advises looking for missing state files before bootstrapping a 
   assertEquals(first?.next, `${programName()} serve A --config ${config} --state-dir ${cluster.directory}`);
 });
 
+longTest("doctor tells apart a log directory with data from an empty one, as serve does", async () => {
+  await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
+  const config = configure(cluster, "lone.json", { nodes: { A: cluster.nodes.A } });
+  const node = new PaxosProcess(["serve", "A", "--config", config]);
+  const { code } = await paxos(["kv", "put", "k", "v", "--config", config, "--timeout", "60s"]).finally(() =>
+    node.kill()
+  );
+  assertEquals(code, 0);
+  Deno.mkdirSync(cluster.stateFile("A").replace(/json$/, "empty.log"));
+  const { printed } = await paxos(["doctor", "--config", config]);
+  assert(!printed.join().includes("holds the keys"), printed.join("\n"));
+
+  Deno.removeSync(cluster.stateFile("A"));
+  const [lone] = await findings(cluster, config);
+  assertMatch(
+    lone!.next,
+    /^it has data in \S+\.log, so it starts no new cluster: put its state file back; .* recover A/,
+  );
+});
+
 longTest("doctor reports whether the node or the client lacks the secret", async () => {
   await using open = await Cluster.create({ serveArgs: ["--quiet"] });
   await open.start();

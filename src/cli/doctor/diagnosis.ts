@@ -108,13 +108,19 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       const members = membersOf(reports);
       const doctor = commandLine("doctor", { config: options.config });
       const voters = answersOf(reports).filter(({ votes }) => votes).length;
+      const { strandedData = [] } = probe;
+      const withoutState = strandedData.length > 0
+        ? `it has data in ${strandedData.join(" and ")}, so it starts no new cluster: put its state file back; ${
+          backupSteps(name, options)
+        }`
+        : `if it has run before, find its state first: ${doctor} --state-dir DIR; ${
+          evidence.join ? backupSteps(reports[0]?.name ?? name, options) : `a new cluster starts with: ${start}`
+        }`;
       const next = voters > members.length / 2
         ? `start it with the --state-dir that it had; if its state is lost, the others readmit it: ${start}`
         : members.some(({ memory }) => memory !== null)
         ? `start it with the --state-dir that it had; if its state is lost, it is readmitted once a majority is running: ${start}`
-        : `if it has run before, find its state first: ${doctor} --state-dir DIR; ${
-          evidence.join ? backupSteps(reports[0]?.name ?? name, options) : `a new cluster starts with: ${start}`
-        }`;
+        : withoutState;
       // The node may belong on another host, even though its address can be bound here.
       if (probe.isNew && members.some((member) => member.name === name && member.memory !== null)) {
         return ["not_running", `node ${name} is not running`, `on its own host, ${next}`];

@@ -42,6 +42,8 @@ export interface Inspection {
   readonly hasLease: boolean;
   /** Whether the state directory has no trace of the node, not even a lock file. */
   readonly isNew?: boolean;
+  /** The log directories that have data, although there is no state file. */
+  readonly strandedData?: readonly string[];
   /** The number of segments that exist, but were not verified for lack of time. */
   readonly unreadSegments?: number;
   /** Present if the node refuses to start, because a recovery has replaced its cluster. */
@@ -133,12 +135,12 @@ function processOf(lockPath: string): Inspection["process"] {
 function inspectState(
   stateDir: string,
   owner: { name: string; cluster: string },
-): Pick<Inspection, "state" | "why" | "advice" | "hasLease" | "unreadSegments" | "replacement"> {
+): Pick<Inspection, "state" | "why" | "advice" | "hasLease" | "unreadSegments" | "replacement" | "strandedData"> {
   const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
   try {
     const path = findStateFile(stateDir, owner);
     const state = readLatestState(path, owner);
-    if (state === null) return unusable("none", null);
+    if (state === null) return { ...unusable("none", null), strandedData: new LogDirectories(path).usedDirectories() };
     const { leaseWindowMs, log, memory } = state;
     const isAtUsualPath = path === statePath(stateDir, owner.cluster, owner.name);
     const why = isAtUsualPath ? whyConversionIsNeeded(state, new LogDirectories(path)) : AT_FORMAT_1_PATH;
@@ -181,7 +183,7 @@ export function leftoversOf(name: string, statePath: string, isRunning: boolean)
     // Until its first log is saved, a running node may fill a directory that the file does not name yet.
     // If the file is missing, it may yet be put back.
     if (state === undefined || (isRunning && state.log === undefined)) return [];
-    return new LogDirectories(statePath).otherDirectories(state.log?.directory ?? state.memory).map((path) => {
+    return new LogDirectories(statePath).usedDirectories(state.log?.directory ?? state.memory).map((path) => {
       const text = `${path} (${formatBytes(sizeOf(path))}) holds the keys of an earlier state file of node ${name}`;
       const next = `unless you still want to recover from that file, delete it: rm -r ${quoted(path)}`;
       return { kind: "unused_segments", node: name, text, next };

@@ -83,7 +83,7 @@ export class StateSaver {
    * that file.
    */
   notices(): string[] {
-    return this.files.otherDirectories(this.journal.directory).map((path) =>
+    return this.files.usedDirectories(this.journal.directory).map((path) =>
       `${path} holds the keys of an earlier state file of node ${this.owner.name}, and is not in use: ` +
       "delete it unless you have kept that file"
     );

@@ -81,11 +81,11 @@ export class LogDirectories implements LogReader {
   }
 
   /** Returns those that hold any save. A kill during a node's first start leaves one with only a blank journal. */
-  usedDirectories(): string[] {
+  usedDirectories(own = ""): string[] {
     // A file that cannot be read may hold one.
     const isUsed = (path: string): boolean =>
       ignoreErrors(() => this.#reading(path, (read) => read(0, 1)[0])) !== BLANK;
-    return this.otherDirectories().filter((directory) =>
+    return this.otherDirectories(own).filter((directory) =>
       this.#namesIn(directory).some((name) =>
         LOG_FILE.test(name) && name.endsWith(".json") && isUsed(join(directory, name))
       )
