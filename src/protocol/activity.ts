@@ -25,7 +25,9 @@ export type Backlog = Readonly<Record<typeof BACKLOG_STATES[number] | "waiting_m
 
 export interface ActionBacklog extends Backlog {
   readonly name: string;
-  /** The most attempts that have failed, in a sample of the actions that will be tried again. */
+  /** How many of the pending, waiting and running ones have had a failed attempt. */
+  readonly retrying: number;
+  /** The most attempts that have failed for one of those. */
   readonly failed_attempts: number;
 }
 
@@ -40,11 +42,12 @@ export interface Backlogs {
 export function withoutNames(backlogs: Backlogs): Backlogs {
   const { actions } = backlogs;
   if (actions.length === 0) return backlogs;
-  const sum = (state: keyof Backlog): number => actions.reduce((sum, action) => sum + action[state], 0);
+  const sum = (state: keyof Backlog | "retrying"): number => actions.reduce((sum, action) => sum + action[state], 0);
   const other: ActionBacklog = {
     name: OTHER_ACTIONS,
     ...{ pending: sum("pending"), waiting: sum("waiting"), running: sum("running"), failed: sum("failed") },
     waiting_ms: Math.max(...actions.map(({ waiting_ms }) => waiting_ms)),
+    retrying: sum("retrying"),
     failed_attempts: Math.max(...actions.map(({ failed_attempts }) => failed_attempts)),
   };
   return { ...backlogs, actions: [other] };

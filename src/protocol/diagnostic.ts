@@ -99,7 +99,7 @@ export type FindingCode =
   | "edited_migration"
   | "fatal_call"
   | "missing_command"
-  | `${"held" | "waiting"}_actions`
+  | `${"failing" | "held" | "waiting"}_actions`
   | `${"failed" | "unversioned" | "waiting"}_timers`
   | `${"newer" | "older" | "other" | "no_usable"}_file`
   | "no_room"

@@ -434,6 +434,8 @@ export interface TimerReport {
   readonly dropped: number;
   /** The number of actions that a restore has held back, if there are any. */
   readonly held?: number;
+  /** The actions that are being retried, if there are any: the most failed attempts of one, and some of the names. */
+  readonly retrying?: { readonly count: number; readonly failedAttempts: number; readonly names: readonly string[] };
   /** The commands of the oldest failed timers. */
   readonly names: readonly string[];
   /** Some commands whose timers cannot run. Later releases may add reasons. */

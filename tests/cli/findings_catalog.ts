@@ -144,9 +144,15 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     next: "Fix the call that the finding names, and deploy.",
   },
   failed_timers: {
-    meaning: "The commands of some timers have thrown an error or were refused, or actions have failed for good.",
+    meaning: "The commands of some timers have thrown an error or were refused, or actions have failed for good. " +
+      "With actions, it is a warning, which also fails `doctor` and `PaxosShortage`.",
     fails: ["PaxosFailedTimers"],
     next: "[List them](machines-operation.md#list-cancel-and-retry), then retry or cancel them.",
+  },
+  failing_actions: {
+    meaning: "[Actions](actions.md#failures) are being retried. A single failed attempt is only a notice.",
+    fails: WARNING,
+    next: "See the errors with `paxos machine actions --state failing`, and repair what the actions call.",
   },
   full_disk: {
     meaning: "The disk of the local state directory is full.",
@@ -529,7 +535,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   },
   write_refused: {
     meaning: "A write did not fit, although none of the store's limits is near.",
-    fails: ["PaxosShortage"],
+    fails: [],
     next: "Delete keys, or raise the quota.",
   },
   wrong_secret: {

@@ -87,6 +87,7 @@ const SETUPS: Record<Exclude<DocumentedCode, `${"out_of" | "token"}_${string}`>,
   edited_migration: refused,
   fatal_call: refused,
   failed_timers: having({ timers: { ...TIMERS, failed: 1 } }),
+  failing_actions: having({ timers: { ...TIMERS, retrying: { count: 1, failedAttempts: 2, names: ["a"] } } }),
   full_disk: null,
   full_keys: having({ usage: { ...USAGE, keys: MAX_KEYS } }),
   full_leases: having({ usage: { ...USAGE, leaseBytes: 800 } }),
@@ -209,6 +210,9 @@ systemTest("each finding fails exactly the checks that its row names", async () 
       doctor: ofDoctor.length === 0,
       status: findingsOf(reports, {}).every(isAboutSpace),
     };
+    // The headline of /ui and `paxos_findings` show these. Only `doctor` compares the answers of several nodes.
+    const isWell = nodeFindings("A", status).every(({ level }) => level === "notice");
+    if (code !== "agreement_broken") assertEquals([code, isWell], [code, passes.doctor], "the node and doctor agree");
     const failed = Object.entries(passes).flatMap(([check, isPassed]) => isPassed ? [] : [check]);
     assertEquals([code, ...failed, ...alertsOn(ofNode)], [code, ...fails]);
   }

@@ -78,7 +78,7 @@ const PROGRAM = `
   const secured = await runNode({ ...options, temporary: false, ...files });
   for (const [token, name] of [["wrong", "seats"], ["seats", "notes"], ["seats", "seats"]]) {
     const call = { ca: readFileSync(httpCert), servername: "localhost", headers: { authorization: "Bearer " + token } };
-    const url = local(secured, "/queries/.collections?argument=" + JSON.stringify({ name }));
+    const url = local(secured, "/queries/.collections?argument=" + JSON.stringify({ prefix: "_machine/" + name + "/" }));
     const response = await new Promise((resolve, reject) => get(url, call, resolve).on("error", reject));
     console.log(response.statusCode, (await text(response)).includes('"count":0'));
   }

@@ -1,5 +1,5 @@
 import { encodeKey } from "../../src/machine/define/key_encoding.ts";
-import { keyText, prefixesFor } from "../../src/machine/define/key_search.ts";
+import { keyText, prefixesFor, withLongerNumbers } from "../../src/machine/define/key_search.ts";
 import { Random } from "../../src/machine/define/random.ts";
 import { assert, assertEquals } from "../assert.ts";
 
@@ -44,5 +44,33 @@ Deno.test("prefixesFor returns between 1 and 10 prefixes for any search text", (
     );
     const { length } = prefixesFor(text);
     assert(length >= 1 && length <= 10, text);
+  }
+});
+
+Deno.test("with longer numbers, a search finds each number that begins with its digits once, in order", () => {
+  const numbers = [
+    -Number.MAX_SAFE_INTEGER,
+    -420,
+    -49,
+    -4,
+    -3,
+    0,
+    4,
+    5,
+    40,
+    49,
+    50,
+    402,
+    9e15,
+    Number.MAX_SAFE_INTEGER,
+  ];
+  for (const search of ["4", "40", "-4", "0", "9", "-9", "900719925474099"]) {
+    const expected = numbers.filter((number) => `${number}`.startsWith(search));
+    const found = (text: string, keyOf: (number: number) => unknown) =>
+      withLongerNumbers(prefixesFor(text)).flatMap((prefix) =>
+        numbers.filter((number) => encodeKey(keyOf(number)).startsWith(prefix))
+      );
+    assertEquals(found(search, (number) => number), expected);
+    assertEquals(found(`hall #1, ${search}`, (number) => ["hall #1", number]), expected);
   }
 });

@@ -22,7 +22,7 @@ import { attempt } from "../../common/error_text.ts";
 import { fromJson } from "../../common/json.ts";
 import { parseLayout } from "../../machine/deploys/layout.ts";
 import { LAYOUT_KEY, MACHINE_PREFIX } from "../../machine/machine_keys.ts";
-import { rightToCollection } from "../../machine/run/key_counts.ts";
+import { prefixOfCollection } from "../../machine/run/key_counts.ts";
 import { membersOf, type Reversion } from "../../machine/run/revert.ts";
 import { revisionAt } from "../../store/steps.ts";
 import { counted } from "../../system/platform/counted.ts";
@@ -52,7 +52,7 @@ export function mergeOptionsOf(given: Options): MergeOptions | null {
     if (other !== undefined) throw new UsageError(`--${other} needs --collection`);
     return null;
   }
-  if (rightToCollection({ name }) === MACHINE_PREFIX) throw new UsageError(`"${name}" is no name of a collection`);
+  if (prefixOfCollection(name) === MACHINE_PREFIX) throw new UsageError(`"${name}" is no name of a collection`);
   refuseSeveral({ "--fields": given.fields, "--delete": given.delete });
   const fields = given.fields?.split(",").map((field) => field.trim());
   if (fields?.includes("")) throw new UsageError("--fields has an empty name: write it like price,currency");
@@ -71,7 +71,7 @@ export async function restoreCollection(
   load: LoadCommand,
   terminal: Terminal,
 ): Promise<number> {
-  const prefix = rightToCollection({ name: options.collection });
+  const prefix = prefixOfCollection(options.collection);
   const call = { timeoutMs: timeoutMs(given.timeout) };
   const itemsOf = (source: Pick<Backup, "items">) =>
     Iterator.from(source.items()).filter(({ key }) => key.startsWith(prefix));

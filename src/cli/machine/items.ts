@@ -2,7 +2,7 @@ import { orThrow } from "../../backup/store_contents.ts";
 import type { KvEntry } from "../../client/client.ts";
 import { decodeKey } from "../../machine/define/key_encoding.ts";
 import { keyText, prefixesFor } from "../../machine/define/key_search.ts";
-import { type MachineContents, rightToCollection } from "../../machine/run/key_counts.ts";
+import { type MachineContents, prefixOfCollection } from "../../machine/run/key_counts.ts";
 import { tryParse } from "../../common/json.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import { UsageError } from "../../system/platform/errors.ts";
@@ -32,7 +32,7 @@ export const items: Command = command({
 }, (given, terminal) => {
   const { COLLECTION: name, KEY: search } = given;
   const limit = limitOf(given.limit);
-  const start = rightToCollection({ name });
+  const start = prefixOfCollection(name);
   if (start === MACHINE_PREFIX) throw new UsageError(`${JSON.stringify(name)} is no name of a collection`);
   return withMachine(given, terminal, async (session) => {
     const found = await read(session, start, search ?? "", given.after, limit + 1);

@@ -40,6 +40,8 @@ export const show: Command = command({
           `${name} is being retried after ${counted(failed_attempts, "failed attempt")}; to see why`,
           "actions",
           name,
+          "--state",
+          "failing",
         );
       }
     }

@@ -16,7 +16,7 @@ import { COMMON, LIMIT, limitOf, type MachineSession, withMachine } from "./shar
 
 /** In the order in which an operator wants to see them. */
 export const STATES = ["failed", "running", "waiting", "pending", "held"] as const;
-const STATE_NAMES = `${STATES.join(", ")} or all`;
+const STATE_NAMES = `${STATES.join(", ")}, failing or all`;
 
 /** A timer's ID begins with its time, and an action's is a UUID. */
 const ID = /^\d{15}|^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
@@ -26,7 +26,7 @@ export type Selection = Readonly<{ id?: string; name?: string; state?: string }>
 export function selectionOf(word: string | undefined, state: string | undefined): Selection {
   // An unset shell variable must not select everything.
   if (word === "") throw new UsageError("NAME_OR_ID is empty");
-  if (state !== undefined && ![...STATES, "all"].includes(state)) {
+  if (state !== undefined && ![...STATES, "failing", "all"].includes(state)) {
     throw new UsageError(`--state is ${JSON.stringify(state)}: use ${STATE_NAMES}`);
   }
   return { ...(word !== undefined && { [ID.test(word) ? "id" : "name"]: word }), ...(state && { state }) };
@@ -73,8 +73,8 @@ function listCommand(kind: Kind, example: string): Command {
     parameters: ["NAME_OR_ID?"],
     options: { "state STATE": `only those in this state: ${STATE_NAMES}`, ...LIMIT, ...COMMON },
     help: [
-      "Failed ones come first. Between two attempts, an action is pending, with its error. With an ID, it also " +
-      "prints the whole argument and error.",
+      "Failed ones come first. Between two attempts, an action is pending, with its error. --state failing selects " +
+      "the failed ones and those that are being retried. With an ID, it also prints the whole argument and error.",
     ],
     examples: { [example]: "see why they have failed" },
   }, (given, terminal) => {

@@ -1,6 +1,6 @@
 // Reports how full the store is, and how far the cluster time is ahead, for `status` and `doctor`.
 import { fullness } from "../../node/status/capacity.ts";
-import { type StatusFinding, statusFindings, WRITE_REFUSED } from "../../node/status/findings.ts";
+import { type StatusFinding, statusFindings } from "../../node/status/findings.ts";
 import { type FindingReport, timeAheadNotice } from "../../protocol/diagnostic.ts";
 import { counted } from "../../system/platform/counted.ts";
 import type { Answer } from "./reports.ts";
@@ -19,14 +19,6 @@ export function usageSummary(answers: readonly Answer[]): string[] {
   return bytes + leases === 0 ? [] : [`store: ${fullness(bytes, maxBytes)}${counts}`];
 }
 
-/**
- * One oversized write must not fail the scripts that run `doctor`. In the metrics and `/status` it remains a warning,
- * because alert rules select that level.
- */
-function levelOf({ code, level }: StatusFinding): StatusFinding["level"] {
-  return code === WRITE_REFUSED ? "notice" : level;
-}
-
 /** Returns what the nodes lack. The store is judged by the node that is furthest ahead. */
 export function shortages(answers: readonly Answer[]): (StatusFinding & { readonly node: string | null })[] {
   const usage = latest(answers, "usage");
@@ -37,7 +29,7 @@ export function shortages(answers: readonly Answer[]): (StatusFinding & { readon
     statusFindings(answer.name, { ...answer, ...store }).filter(({ source }) =>
       source !== "store" && source !== "timers"
     )
-      .map((finding) => ({ ...finding, level: levelOf(finding), node: answer.name }))
+      .map((finding) => ({ ...finding, node: answer.name }))
   );
   return [...own, ...statusFindings("", store, answers).map((finding) => ({ ...finding, node: null }))];
 }

@@ -38,3 +38,16 @@ export function prefixesFor(text: string): string[] {
   const sorted = [...prefixes, ...starts.map((start) => start.slice(0, -1))].sort(compareKeys);
   return sorted.filter((prefix, index) => !sorted.slice(0, index).some((other) => prefix.startsWith(other)));
 }
+
+/** Adds the prefixes of longer numbers to those that end in a number, so that 4 also finds 42. */
+export function withLongerNumbers(prefixes: readonly string[]): string[] {
+  return prefixes.flatMap((prefix) => {
+    const [, start, encoded] = /^(.*)(#\w+)$/s.exec(prefix) ?? [];
+    const all = [prefix];
+    // Only the letter, which gives the length, differs from that of a longer number with the same first digits.
+    for (let number = 10 * Number(decodeKey(encoded ?? "0")); number && Number.isSafeInteger(number); number *= 10) {
+      all.push(start + encodeKey(number).slice(0, encoded!.length));
+    }
+    return all;
+  }).sort(compareKeys);
+}

@@ -19,7 +19,7 @@ import type { Call } from "./call.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
 import { ALL_TIMERS } from "../timers/timer_rows.ts";
 import { backlogsOf } from "../timers/backlogs.ts";
-import { listCollections, rightToCollection } from "./key_counts.ts";
+import { listCollections, rightToCollections } from "./key_counts.ts";
 import { checkPage } from "../indexes/page_check.ts";
 import { CHECK_QUERY } from "../../protocol/requests.ts";
 import { REPAIR, repair } from "./repair.ts";
@@ -74,10 +74,10 @@ export const BUILT_INS: ReadonlyMap<unknown, BuiltIn> = new Map<string, BuiltIn>
   [".timers", { kind: "query", run: listTimers, right: ALL_TIMERS }],
   [".timers.counts", {
     kind: "query",
-    run: (keys, _, now, program) => backlogsOf(keys, now, program),
+    run: (keys, _, now, program) => backlogsOf(keys, keys.contents!, now, program),
     right: ALL_TIMERS,
   }],
-  [".collections", { kind: "query", run: listCollections, right: rightToCollection }],
+  [".collections", { kind: "query", run: listCollections, right: rightToCollections }],
   [CHECK_QUERY, { kind: "query", run: checkPage, usesSpareTime: true }],
   // Cancelling a timer and repairing an item are the means to get a failed migration going again.
   [".timers.cancel", { ...ON_TIMERS, run: cancelTimers, inMigration: "runs" }],

@@ -26,20 +26,29 @@ export function* foldersIn(keys: Keys, prefix: string): Generator<string, void> 
   }
 }
 
-/** The built-in query `.collections`. It lists those that are stored or declared, or only the one with this `name`. */
+/**
+ * The built-in query `.collections`. It lists those that are stored or declared. With a `prefix`, it lists only those
+ * whose keys all begin with that, so that a token can ask for what it may read.
+ */
 export function listCollections(keys: Keys, argument: unknown, _now: number, program: Program): MachineContents {
-  const { name, ...others } = Object(argument);
-  if (Object.keys(others).length > 0 || rightToCollection({ name }) === MACHINE_PREFIX && name !== undefined) {
-    throw invalidArgument('the argument can have only the "name" of a collection');
+  const { prefix = MACHINE_PREFIX, ...others } = Object(argument);
+  if (Object.keys(others).length > 0 || prefix !== rightToCollections({ prefix })) {
+    throw invalidArgument(`the argument can have only a "prefix" that begins with ${MACHINE_PREFIX}`);
   }
-  const names = name === undefined ? [...foldersIn(keys, MACHINE_PREFIX), ...program.collections] : [name];
-  const collections = [...new Set(names)].filter((name) => !name.startsWith(".")).sort()
-    .map((name) => ({ name, count: countWithPrefix(keys, `${MACHINE_PREFIX}${name}/`) }));
-  const { commands = [], queries = [] } = name === undefined ? program.code : {};
+  const startOf = (name: string): string => `${MACHINE_PREFIX}${name}/`;
+  const collections = [...new Set([...foldersIn(keys, MACHINE_PREFIX), ...program.collections])]
+    .filter((name) => !name.startsWith(".") && startOf(name).startsWith(prefix)).sort()
+    .map((name) => ({ name, count: countWithPrefix(keys, startOf(name)) }));
+  const { commands = [], queries = [] } = prefix === MACHINE_PREFIX ? program.code : {};
   return { collections, commands, queries };
 }
 
 /** Returns the key that an HTTP token must have the right to for that query. */
-export function rightToCollection({ name }: Readonly<{ name?: unknown }>): string {
-  return typeof name === "string" && /^[a-zA-Z][\w-]*$/.test(name) ? `${MACHINE_PREFIX}${name}/` : MACHINE_PREFIX;
+export function rightToCollections({ prefix }: Readonly<{ prefix?: unknown }>): string {
+  return typeof prefix === "string" && prefix.startsWith(MACHINE_PREFIX) ? prefix : MACHINE_PREFIX;
+}
+
+/** Returns the prefix of a collection's items, or that of the whole machine if no collection can have this name. */
+export function prefixOfCollection(name: string): string {
+  return /^[a-zA-Z][\w-]*$/.test(name) ? `${MACHINE_PREFIX}${name}/` : MACHINE_PREFIX;
 }

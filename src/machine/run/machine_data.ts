@@ -55,6 +55,7 @@ export class MachineData {
     if (isRestoring && call.name !== CHECK_QUERY) throw new RefusalError(REFUSALS.restoring());
     const keys = this.open(false);
     keys.reads = reads;
+    keys.contents = this.store.contents;
     keys.layoutRow = layoutRow;
     const place = reads?.observe(given) ?? given;
     const builtIn = builtInOf(call);

@@ -17,6 +17,7 @@ import { rowNamedBy } from "./built_ins.ts";
 import { callOf } from "./call.ts";
 import { MachineReports } from "./reports.ts";
 import { Indexer } from "../indexes/indexer.ts";
+import { RetryingActions } from "../actions/retrying.ts";
 import { TimerAudit } from "../timers/timer_audit.ts";
 import { TrialLog } from "../deploys/trial_report.ts";
 import { isMigration } from "./maintenance_updates.ts";
@@ -138,6 +139,8 @@ export class MachineRuntime {
     const { reservation } = this.#runner;
     if (name === "sync") {
       this.node.replication.time.checkLead();
+      // The first count reads every action, so it should follow a start or a transfer, and not wait for a request.
+      RetryingActions.of(this.node.state.store.contents);
       this.timerAudit.advance(this.routing.isMixed);
       this.rollout.correctRecord();
       this.routing.askSilentPeers();

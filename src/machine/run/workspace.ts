@@ -3,6 +3,7 @@ import type { Write } from "../../store/operations.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../../store/limits.ts";
 import { failureQuoting, machineFailure, RefusalError, REFUSALS } from "../../store/refusals.ts";
 import { OVERHEAD_BYTES } from "../../store/rows/changes.ts";
+import type { Contents } from "../../store/rows/contents.ts";
 import { SortedMap } from "../../common/sorted_map.ts";
 import type {
   Bounds,
@@ -49,6 +50,8 @@ export class Workspace implements Keys {
   unlisted: Keys["unlisted"];
   /** The indexes of `rows`. They must be set before the machine's code runs, because `count` uses them too. */
   indexes: IndexSource | undefined;
+  /** Set for a query: what `rows` belongs to. */
+  contents: Contents | undefined;
   /** Lets the node end a page of a migration sooner. */
   endsPage: ((writes: number) => boolean) | undefined;
   /**

@@ -1,14 +1,8 @@
 // Counts a machine's timers and actions by the ranks of their keys, so that no count has to scan the rows.
 import { endOfDue, KEPT_PREFIX, timeOf } from "./timer_rows.ts";
-import {
-  ACTION_PREFIX,
-  type ActionState,
-  idIn,
-  isRunning,
-  QUEUE_PREFIX,
-  queueOf,
-  readAction,
-} from "../actions/rows.ts";
+import { ACTION_PREFIX, type ActionState, QUEUE_PREFIX, queueOf } from "../actions/rows.ts";
+import { RetryingActions } from "../actions/retrying.ts";
+import type { Contents } from "../../store/rows/contents.ts";
 import { FAILED_PREFIX, TIMER_PREFIX } from "../machine_keys.ts";
 import { endOfPrefix } from "../../common/key_order.ts";
 import { dueKeys } from "../actions/worker_calls.ts";
@@ -17,19 +11,15 @@ import { countWithPrefix, foldersIn } from "../run/key_counts.ts";
 import type { Keys, Program } from "../program.ts";
 import type { Backlog, Backlogs } from "../../protocol/activity.ts";
 
-/** How many actions are read at an end of a queue. */
-const SAMPLED_ACTIONS = 10;
-
 /** Returns the timers, and each action that is stored or that this node's build declares. */
-export function backlogsOf(keys: Keys, now: number, program: Program | null): Backlogs {
+export function backlogsOf(keys: Keys, contents: Contents, now: number, program: Program | null): Backlogs {
   const { later, due, oldest } = measure(keys, TIMER_PREFIX, now);
   const failed = countWithPrefix(keys, FAILED_PREFIX) + countWithPrefix(keys, KEPT_PREFIX);
   const names = new Set([...foldersIn(keys, QUEUE_PREFIX), ...program?.actions.names ?? []]);
+  const retrying = RetryingActions.of(contents);
   return {
     timers: { pending: later, waiting: due, running: 0, failed, waiting_ms: now - oldest },
-    actions: [...names].sort().map((name) => (
-      { name, ...actionBacklog(keys, name, now), failed_attempts: failedAttempts(keys, name) }
-    )),
+    actions: [...names].sort().map((name) => ({ name, ...actionBacklog(keys, name, now), ...retrying.count(name) })),
     held: countHeld(keys),
   };
 }
@@ -70,16 +60,4 @@ function actionBacklog(keys: Keys, name: string, now: number): Backlog {
     failed: countWithPrefix(keys, queueOf(name, "failed")),
     waiting_ms: now - Math.min(...times, ...claimed.map(({ oldest }) => oldest)),
   };
-}
-
-/** No key tells a pause after a failure from a first run. Pauses grow, so the worst are often at the queue's end. */
-function failedAttempts(keys: Keys, name: string): number {
-  const pending = queueOf(name, "pending");
-  const sample = (prefix: string, reverse = false) => keys.scan(prefix, endOfPrefix(prefix), SAMPLED_ACTIONS, reverse);
-  const rows = [...sample(pending), ...sample(queueOf(name, "running")), ...sample(pending, true)];
-  const counts = rows.map(([key]) => {
-    const action = readAction(keys, idIn(key));
-    return action?.error === undefined ? 0 : action.attempts - action.left - Number(isRunning(action));
-  });
-  return Math.max(0, ...counts);
 }

@@ -21,9 +21,13 @@ import { parseLayout } from "../deploys/layout.ts";
 import { stateVersion } from "./timer_versions.ts";
 import { type Action, ACTION_PREFIX, isRunning, parseAction, readAction } from "../actions/rows.ts";
 import { cancelAction, endRecording, releaseHold, rename, resultTimerOf, retryAction } from "../actions/lifecycle.ts";
+import { isRetrying } from "../actions/retrying.ts";
+import type { Contents } from "../../store/rows/contents.ts";
+import type { Workspace } from "../run/workspace.ts";
 import { SharedClaims } from "../actions/shared_claims.ts";
 
-const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "all"];
+/** `failing` selects the failed ones, and the actions that are being retried. */
+const STATES: readonly string[] = ["pending", "waiting", "running", "held", "failed", "failing", "all"];
 const NO_REASON =
   "its worker has died, its argument does not fit or convert, or the store was full: see the workers' logs";
 /** How many of the actions that a page could not rename are listed. */
@@ -44,14 +48,14 @@ interface Timer {
 /** `after` is set if rows are left. To get the next page, repeat the call with that value as its `after` option. */
 type Paged<Result> = Result & { readonly after: string | undefined };
 
-export function listTimers(keys: Keys, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
+export function listTimers(keys: Workspace, argument: unknown, now: number): Paged<{ timers: Timer[] }> {
   const { limit = Infinity, ...rest } = Object(argument);
   const options = optionsOf(keys, limit === Infinity ? argument : rest, [...SELECTORS, "kind"]);
   if (limit !== Infinity && !(Number.isSafeInteger(limit) && limit >= 1)) {
     throw invalidArgument('"limit" must be a whole number from 1');
   }
   if (!["timer", "action"].includes(options.kind ?? "timer")) throw invalidArgument('"kind" must be timer or action');
-  const page = select(keys, options, now, limit);
+  const page = select(keys, options, now, limit, keys.contents);
   // The version of a timer is listed only once a switch has changed a call.
   if (parseLayout(keys.peek(LAYOUT_KEY)).deploy?.changedCalls !== undefined) return page;
   return {
@@ -184,21 +188,28 @@ function optionsOf(keys: Keys, argument: unknown, names: readonly string[]): Opt
   return id ? { ...options, id } : options;
 }
 
-/** A `limit` marks a query. */
-function select(keys: Keys, options: Options, now: number, limit?: number): Paged<{ timers: Timer[] }> {
+/** Only a query has a `limit` and `contents`. */
+function select(
+  keys: Keys,
+  options: Options,
+  now: number,
+  limit?: number,
+  contents?: Contents,
+): Paged<{ timers: Timer[] }> {
   const { name, state = "all" } = options;
   const shared = new SharedClaims(keys);
   const timers: Timer[] = [];
   let after: string | undefined;
-  for (const row of pageOf(candidates(keys, options, now, limit !== undefined))) {
+  for (const row of pageOf(candidates(keys, options, now, contents))) {
     const timer = timerOf(row, now, shared);
     const held = !timer.action && isHeldTimer(keys, timer.id);
-    const hasState = state === "all" || timer.state === state || (state === "held" && held);
+    const hasState = state === "all" || timer.state === state || (state === "held" && held) ||
+      (state === "failing" && (timer.state === "failed" || (timer.action && isRetrying(parseAction("", row[1])))));
     if (hasState && (name === undefined || timer.call[0] === name)) timers.push({ ...timer, ...(held && { held }) });
     after = row[2];
     if (timers.length === limit) break;
   }
-  const isLast = after === undefined || candidates(keys, { ...options, after }, now, limit !== undefined).next().done;
+  const isLast = after === undefined || candidates(keys, { ...options, after }, now, contents).next().done;
   return { timers, after: isLast ? undefined : after };
 }
 

@@ -1,8 +1,8 @@
-// Reports the timers that have failed or cannot run. Callers without rights on keys may read a status, so it has the
-// names of commands, but neither arguments nor errors.
+// Reports the timers that have failed or cannot run. A report has the names of commands and actions, but neither
+// arguments nor errors.
 import { MAX_LISTED, shortName } from "../run/call_names.ts";
 import type { Store } from "../../store/store.ts";
-import { type Activity, type Backlog, type Backlogs, withoutNames } from "../../protocol/activity.ts";
+import { type Activity, type Backlogs, withoutNames } from "../../protocol/activity.ts";
 import { DROPPED_KEY, droppedIn, KEPT_PREFIX } from "./timer_rows.ts";
 import { FAILED_PREFIX } from "../machine_keys.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
@@ -35,7 +35,15 @@ export function timerReport(
     ...oldest.map((row) => timerOf(row, now).call[0]),
   ];
   const unclaimed = actions.filter(({ waiting_ms }) => waiting_ms >= UNCLAIMED_MS);
+  const retrying = actions.filter(({ retrying }) => retrying > 0);
   return {
+    ...(retrying.length > 0 && {
+      retrying: {
+        count: sumOf(retrying, "retrying"),
+        failedAttempts: Math.max(...retrying.map(({ failed_attempts }) => failed_attempts)),
+        names: retrying.slice(0, MAX_LISTED).map(({ name }) => name),
+      },
+    }),
     ...(held > 0 && { held }),
     failed: sumOf([timers, ...actions], "failed"),
     ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
@@ -66,12 +74,12 @@ export function timerActivity(
   return { timers, backlogs: showsNames ? backlogs : withoutNames(backlogs) };
 }
 
-function storedBacklogs({ rows }: Store, now: number, program: Program | null = null): Backlogs {
+function storedBacklogs({ rows, contents }: Store, now: number, program: Program | null = null): Backlogs {
   const count = ({ start, end }: Bounds): number => rows.rank(end) - rows.rank(start);
   const keys = Object.assign(new Workspace(rows, false, Infinity), { count });
-  return backlogsOf(keys, now, program);
+  return backlogsOf(keys, contents, now, program);
 }
 
-function sumOf(backlogs: readonly Backlog[], field: keyof Backlog): number {
+function sumOf<Field extends string>(backlogs: readonly Record<NoInfer<Field>, number>[], field: Field): number {
   return backlogs.reduce((sum, backlog) => sum + backlog[field], 0);
 }

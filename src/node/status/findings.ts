@@ -19,6 +19,8 @@ const NOTICES: readonly string[] = [
   "newer_file",
   "older_file",
   "other_file",
+  // The writer has got the error, and smaller writes still fit.
+  WRITE_REFUSED,
 ] satisfies FindingCode[];
 
 export interface StatusFinding extends FindingReport {
@@ -115,9 +117,26 @@ interface TimerFinding {
   readonly next: string;
 }
 
-/** Failures are only a notice, because a machine may let its timers fail on purpose. */
+/** A single failed attempt is only a notice, because that is what retries are for. */
+function retryFinding({ count, failedAttempts, names }: NonNullable<TimerReport["retrying"]>): TimerFinding {
+  const subject = `${count} ${count === 1 ? "action is" : "actions are"} being retried`;
+  const attempts = failedAttempts > 1 ? ` after ${count > 1 ? "up to " : ""}${failedAttempts} failed attempts` : "";
+  return {
+    code: "failing_actions",
+    level: count > 1 || failedAttempts > 1 ? "warning" : "notice",
+    text: subject + attempts + listed(names),
+    next: "see why with `paxos machine actions --state failing`",
+  };
+}
+
+/** There are no names for a caller who may not see them. */
+function listed(names: readonly string[], total: number = names.length): string {
+  return names.length === 0 ? "" : ` (${names.join(", ")}${total > names.length ? ", ..." : ""})`;
+}
+
+/** Failed timers are only a notice, because a machine may let them fail on purpose. A failed action is undone work. */
 function timerFindings(report: TimerReport): TimerFinding[] {
-  const { failed, failedActions = 0, actionNames = 0, dropped, names, waiting, held } = report;
+  const { failed, failedActions = 0, actionNames = 0, dropped, names, waiting, held, retrying } = report;
   const findings = waiting.map(({ name, reason }): TimerFinding => {
     if (reason === "no_worker") {
       const text = `the action ${name} has waited for a worker for over a minute`;
@@ -131,6 +150,7 @@ function timerFindings(report: TimerReport): TimerFinding[] {
       ? { code: "missing_command", level: "warning", text, next }
       : { code: "waiting_timers", level: "notice", text, next };
   });
+  if (retrying) findings.push(retryFinding(retrying));
   if (held) {
     const text = `${held} ${held === 1 ? "action is" : "actions are"} held since a restore`;
     const next = "list them with `paxos machine actions --state held`, and then retry or cancel them";
@@ -140,9 +160,8 @@ function timerFindings(report: TimerReport): TimerFinding[] {
   const commands = names.slice(actionNames);
   const failures = Object.entries({
     actions: failedActions > 0 &&
-      `${failedActions} ${failedActions === 1 ? "action has" : "actions have"} failed (${
-        names.slice(0, actionNames).join(", ")
-      }${actionNames > names.length ? ", ..." : ""})`,
+      `${failedActions} ${failedActions === 1 ? "action has" : "actions have"} failed` +
+        listed(names.slice(0, actionNames), actionNames),
     timers: timers > 0 && `${timers} ${timers === 1 ? "timer has" : "timers have"} failed` +
         (commands.length > 0 ? `, including calls of ${commands.join(", ")}` : "") +
         (dropped > 0 ? ` (${dropped} dropped to save room)` : ""),
@@ -151,5 +170,5 @@ function timerFindings(report: TimerReport): TimerFinding[] {
   const text = failures.map(([, text]) => text).join(", and ");
   const lists = failures.map(([kind]) => `\`paxos machine ${kind} --state failed\``).join(" and ");
   const next = `see why with ${lists}, and then retry or cancel them`;
-  return [...findings, { code: "failed_timers", level: "notice", text, next }];
+  return [...findings, { code: "failed_timers", level: failedActions > 0 ? "warning" : "notice", text, next }];
 }

@@ -195,7 +195,12 @@ export const clientResponse: Shape<ClientResponse> = unionOf<
         dropped: whole(),
         names: listOf(text()),
         waiting: listOf(openRecord({ name: text(), reason: text() })),
-      }, { held: whole(), failedActions: whole(), actionNames: whole() }),
+      }, {
+        held: whole(),
+        failedActions: whole(),
+        actionNames: whole(),
+        retrying: openRecord({ count: whole(), failedAttempts: whole(), names: listOf(text()) }),
+      }),
       timeAheadMs: finite,
       clockMs: finite,
       reachesQuorum: flag,

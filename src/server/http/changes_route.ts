@@ -1,10 +1,9 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
 import { gapText, NO_HISTORY, notReached, oldestRevision, updatesOf } from "../../client/kv/changes.ts";
 import { type ChangesResult, EVEN_IF_CLOSED } from "../../protocol/requests.ts";
-import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import { revisionAt } from "../../store/steps.ts";
 import { hasHistoryOf, isFinal } from "./node_view.ts";
-import { allowOnly } from "./parameters.ts";
+import { allowOnly, checkedKey } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
 import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
@@ -18,7 +17,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   const prefix = query.has("prefix");
   if (prefix === query.has("key")) throw new RequestError("give either ?key=KEY or ?prefix=PREFIX");
   const key = query.get(prefix ? "prefix" : "key")!;
-  if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
+  checkedKey(key);
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
   const { client, node, polls, stopping } = access.read({ key, prefix });
 

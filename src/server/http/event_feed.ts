@@ -183,10 +183,10 @@ const SHOWN_OF_MESSAGE: readonly string[] = [
   ...["instanceNumber", "proposalId", "promisedId", "acceptedId"],
 ];
 /**
- * Events that are shown in full. `trouble` is not one, because it can quote a key, or an error of a custom state
- * machine.
+ * Events that are shown in full. `trouble` and `notice` are not, because they can quote a key, or name the calls and
+ * collections of a state machine.
  */
-const WITHOUT_DATA: readonly string[] = ["cluster", "notice", "retired"];
+const WITHOUT_DATA: readonly string[] = ["cluster", "retired"];
 const HIDDEN = "(hidden: needs a token that reads every key)";
 /**
  * Hidden fields become `null`, except these: readers have never seen `null` there, so they get a placeholder of the

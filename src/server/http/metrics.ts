@@ -86,6 +86,7 @@ function activityFamilies({ commands, queries, timers, backlogs }: Activity): Fa
       gauge("paxos_timers_overdue", "Number of timers whose time has passed", timers.overdue),
       gauge("paxos_timers_overdue_seconds", "Delay of the oldest overdue timer", timers.overdue_ms / 1000),
     ],
+    ...backlogs ? [gauge("paxos_actions_held", "Number of actions that a restore has held", backlogs.held)] : [],
     ...backlogs?.actions.length ? actionGauges(backlogs) : [],
   ];
 }
@@ -95,11 +96,13 @@ function actionGauges({ actions }: Backlogs): Family[] {
     BACKLOG_STATES.map((state): Sample => [{ name: action.name, state }, action[state]])
   );
   const delays = byLabel("name", actions.map(({ name, waiting_ms }) => [name, waiting_ms / 1000]));
+  const retrying = byLabel("name", actions.map(({ name, retrying }) => [name, retrying]));
   const attempts = byLabel("name", actions.map(({ name, failed_attempts }) => [name, failed_attempts]));
   return [
     gauge("paxos_actions", "Number of actions in each state", counts),
     gauge("paxos_actions_waiting_seconds", "How long the oldest waiting action has been due", delays),
-    gauge("paxos_actions_failed_attempts", "Most failed attempts among sampled actions that will run again", attempts),
+    gauge("paxos_actions_retrying", "Number of actions that are being retried", retrying),
+    gauge("paxos_actions_failed_attempts", "Most failed attempts of an action that is being retried", attempts),
   ];
 }
 

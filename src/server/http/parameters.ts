@@ -1,5 +1,6 @@
 // Refuses query parameters that a route would ignore, because the client may rely on a condition, an expiry or a
 // filter.
+import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import { RequestError } from "./requests.ts";
 
 /**
@@ -57,4 +58,10 @@ function refuse(name: string, allowed: readonly string[], meant?: string): never
     ? "remove it"
     : `it takes ${allowed.map((name) => `?${name}`).join(", ")}`;
   throw new RequestError(`this request does not support ?${name}: ${advice}`);
+}
+
+/** Returns the key or prefix, unless no key can be that long. */
+export function checkedKey(key: string): string {
+  if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
+  return key;
 }

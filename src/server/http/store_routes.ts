@@ -2,13 +2,12 @@
 import type { KvEntry, KvListOptions } from "../../client/client.ts";
 import { DEFAULT_VERSIONS, readHistory } from "../../client/kv/history.ts";
 import { decode, electedToJson } from "../../client/jobs/elected.ts";
-import { MAX_KEY_UNITS } from "../../store/limits.ts";
 import { folderOf } from "../../store/rows/listing.ts";
 import { revisionAt, type Step } from "../../store/steps.ts";
 import { tryParse } from "../../common/json.ts";
 import { leaseId, steps } from "../../protocol/wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
-import { allowOnly } from "./parameters.ts";
+import { allowOnly, checkedKey } from "./parameters.ts";
 import { bodyOf, parseJson, parseNumber, RequestError, type RequestHeaders, ttlOf, validate } from "./requests.ts";
 import { type HttpResponse, json, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import { LONG_POLL_MS, readFailureResponse, readKeys, TIMEOUT_MS, TOO_MANY_POLLS, writeResponse } from "./store.ts";
@@ -26,7 +25,7 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
   const { method, headers } = request;
   const allowed = method === "DELETE" ? ["atomic"] : ["keys", "after", "local", "json", "limit", "cursor", "separator"];
   allowOnly(query, "prefix", ...allowed);
-  const key = query.get("prefix")!;
+  const key = checkedKey(query.get("prefix")!);
   if (method === "DELETE") {
     if (key === "") {
       throw new RequestError(
@@ -152,7 +151,7 @@ export const historyRoute: Route = async (access, { user }, { searchParams: quer
   allowOnly(query, "key", "limit", "before");
   const key = query.get("key");
   if (key === null) throw new RequestError("give the key as ?key=KEY");
-  if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
+  checkedKey(key);
   const { limit = DEFAULT_VERSIONS } = pageOf(query);
   const before = query.has("before") ? parseNumber("?before", query.get("before")!) : Infinity;
   const { client, shares: { histories } } = access.read({ key, prefix: false });
@@ -167,7 +166,7 @@ export const historyRoute: Route = async (access, { user }, { searchParams: quer
  */
 export const jobsRoute: Route = async (access, _, { searchParams: query }) => {
   allowOnly(query, "prefix", "limit", "cursor");
-  const target = { key: query.get("prefix") ?? "", prefix: true };
+  const target = { key: checkedKey(query.get("prefix") ?? ""), prefix: true };
   const found = await readKeys(access.read(target), {
     ...{ ...target, page: { limit: 1000, ...pageOf(query) }, viewId: "jobs" },
     render: ({ entries, more }) => {

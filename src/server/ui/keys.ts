@@ -1,14 +1,15 @@
 // The key browser: one page of a folder, and the selected key.
 import { type Child, h } from "./dom.ts";
-import { type Api, encodeQuery, POLL_TIMEOUT_MS, type Reply } from "./api.ts";
-import { link, note, Panel, state, visible } from "./panel.ts";
+import { type Api, encodeQuery, POLL_TIMEOUT_MS, type Query, type Reply } from "./api.ts";
+import { link, note, ownCopyWarning, Panel, visible } from "./panel.ts";
+import { fragmentWith, type Place } from "./places.ts";
 import { SelectedKey } from "./versions.ts";
 
 const PAGE_KEYS = 100;
 const HINT = "Select a key to see its value and history.";
 
-/** What the URL's fragment selects. The key begins with the prefix. `leases` is the cursor of their list. */
-export type Place = Readonly<{ prefix: string; cursor: string | null; key: string | null; leases: string | null }>;
+/** The key begins with the prefix. */
+type KeyPlace = Place<"keys"> & { readonly prefix: string };
 
 export class KeyBrowser {
   readonly #input: HTMLInputElement = h("input", {
@@ -16,10 +17,10 @@ export class KeyBrowser {
     ...{ autocapitalize: "off", spellcheck: "false" },
     oninput: () => {
       // A half-typed prefix outside the token's rights would be logged as a refusal.
-      if (this.#mayRead(this.#input.value)) location.replace(`#${encodeQuery({ prefix: this.#input.value })}`);
+      if (this.#mayRead(this.#input.value)) location.replace(fragmentWith({ prefix: this.#input.value }));
     },
     onkeydown: ({ key }: KeyboardEvent) => {
-      if (key === "Enter") location.hash = encodeQuery({ prefix: this.#input.value });
+      if (key === "Enter") location.hash = fragmentWith({ prefix: this.#input.value });
     },
   });
   readonly panel: Panel;
@@ -37,7 +38,7 @@ export class KeyBrowser {
     return link(visible(key), { prefix: this.#mayRead(folder) ? folder : key, key });
   };
 
-  follow(api: Api, place: Place): void {
+  follow(api: Api, place: KeyPlace): void {
     const { prefix, cursor, key } = place;
     if (this.#input.value !== prefix) this.#input.value = prefix;
     const selected = key === null ? null : new SelectedKey(api, key);
@@ -48,8 +49,13 @@ export class KeyBrowser {
       await selected?.readValue(local);
       const show = () =>
         this.panel.show(
-          local !== null && state("Without a quorum, this is the node's own copy. It may be out of date.", false),
-          h("div", { class: "browser" }, this.#listView(place, list), selected?.view() ?? note(HINT)),
+          ownCopyWarning(local),
+          h(
+            "div",
+            { class: "browser" },
+            this.#listView(place, list),
+            selected?.view("versions", visible(selected.key)) ?? note(HINT),
+          ),
         );
       show();
       // Scroll to a newly selected key's value, which may be far from the link, as on a phone or in the list of jobs.
@@ -69,7 +75,7 @@ export class KeyBrowser {
     return this.roots.some((root) => prefix.startsWith(root));
   }
 
-  #listView(place: Place, { body: names, next }: Reply<string[]>): Child {
+  #listView(place: KeyPlace, { body: names, next }: Reply<string[]>): Child {
     const folders = [...place.prefix.matchAll(/[^/]*\//g)].map(({ 0: name, index }) => {
       const prefix = place.prefix.slice(0, index + name.length);
       return this.#mayRead(prefix) ? link(visible(name), { prefix }) : visible(name);
@@ -90,7 +96,7 @@ export class KeyBrowser {
   }
 }
 
-export function pager(place: Place, cursor: "cursor" | "leases", next: string | null): Child {
+export function pager(place: Query, cursor: string, next: string | null): Child {
   const first = place[cursor] !== null && link("First page", { ...place, [cursor]: null });
   return h("p", { class: "row" }, first, next !== null && link("Next page", { ...place, [cursor]: next }));
 }

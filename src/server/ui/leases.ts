@@ -1,7 +1,8 @@
 // One page of the leases that the token may see.
 import { type Child, h } from "./dom.ts";
 import type { Api } from "./api.ts";
-import { pager, type Place } from "./keys.ts";
+import { pager } from "./keys.ts";
+import type { Place } from "./places.ts";
 import { duration, note, type Panel, table, visible } from "./panel.ts";
 
 const SHOWN_KEYS = 3;
@@ -17,7 +18,7 @@ type Lease = Readonly<
   }
 >;
 
-export function followLeases(panel: Panel, api: Api, place: Place, linkTo: (key: string) => Child): void {
+export function followLeases(panel: Panel, api: Api, place: Place<"leases">, linkTo: (key: string) => Child): void {
   panel.repeat(api.signal, 3000, async () => {
     const { body, next } = await api.get<Lease[]>("leases", { details: "", limit: 20, cursor: place.leases });
     const rows = body.map(({ lease, name, token, ttl_ms: ttlMs, remaining_ms: remainingMs, keys }) => {

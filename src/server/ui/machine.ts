@@ -1,4 +1,5 @@
 // The calls, timers and migration of a state machine.
+import type { Query } from "./api.ts";
 import { type Child, h } from "./dom.ts";
 import {
   type ActionBacklog,
@@ -7,7 +8,6 @@ import {
   type Backlogs,
   OTHER_ACTIONS,
 } from "../../protocol/activity.ts";
-import { counted } from "../../system/platform/counted.ts";
 import { count, duration, link, note, state, table, visible } from "./panel.ts";
 
 type Count = "ok" | "refusal" | "argument" | "bug" | "unavailable" | "runs" | "run_ms";
@@ -23,7 +23,7 @@ export interface MachineStatus {
 const MAX_OPEN_CALLS = 8;
 const COLUMNS = ["Succeeded", "Refused", "Wrong argument", "Bug", "Unavailable", "Runs here", "Mean time"];
 
-export function machineView({ machine, activity }: MachineStatus): Child {
+export function machineView({ machine, activity }: MachineStatus, listsTimers: boolean): Child {
   if (machine === null || activity === undefined) return null;
   const { commands, queries, backlogs } = activity;
   const faults = [...commands, ...queries].reduce((sum, calls) => sum + calls["bug"], 0);
@@ -32,7 +32,7 @@ export function machineView({ machine, activity }: MachineStatus): Child {
     { id: "machine", class: "stack" },
     h("h2", {}, `State machine ${visible(machine.name)}, version ${machine.version}`),
     machine.migration && h("div", { class: "cards" }, migrationCard(machine.migration)),
-    backlogs && backlogTable(backlogs),
+    backlogs && backlogTable(backlogs, listsTimers),
     h(
       "details",
       { open: commands.length + queries.length <= MAX_OPEN_CALLS },
@@ -56,14 +56,14 @@ function rowsOf(type: string, all: readonly Calls[]): Child[][] {
   ]);
 }
 
-function backlogTable({ timers, actions, held }: Backlogs): Child {
+function backlogTable({ timers, actions, held }: Backlogs, listsTimers: boolean): Child {
+  const countLink = (number: number, place: Query): Child => listsTimers ? link(count(number), place) : count(number);
   const rowOf = (label: string, backlog: Backlog, place: { kind: string; name?: string }): Child[] => [
     label,
     ...BACKLOG_STATES.map((name) => {
       if (backlog[name] === 0) return "0";
-      if (place.name === OTHER_ACTIONS) return count(backlog[name]);
-      const number = link(count(backlog[name]), { ...place, state: name });
-      return name === "failed" ? h("span", { class: "bad" }, number) : number;
+      const number = countLink(backlog[name], { ...place, state: name });
+      return name === "failed" ? h("span", { class: place.kind === "action" ? "warning" : "notice" }, number) : number;
     }),
     backlog.waiting > 0 ? duration(backlog.waiting_ms) : "-",
   ];
@@ -73,17 +73,17 @@ function backlogTable({ timers, actions, held }: Backlogs): Child {
     "article",
     { id: "backlogs", class: "compact" },
     table(names, [...rows, rowOf("(timers)", timers, { kind: "timer" })]),
-    ...actions.filter(({ failed_attempts }) => failed_attempts > 0).map(retryWarning),
+    ...actions.filter(({ retrying }) => retrying > 0).map(retryNote),
     note("Pending: not due yet, or between two attempts. Waiting: due. Oldest: how long the first has been waiting."),
-    held > 0 && note("Held since a restore: ", link(count(held), { kind: "action", state: "held" })),
+    held > 0 && note("Held since a restore: ", countLink(held, { kind: "action", state: "held" })),
   );
 }
 
-function retryWarning({ name, pending, waiting, failed_attempts }: ActionBacklog): Child {
-  const subject = name === OTHER_ACTIONS ? "An action" : visible(name);
-  const text = `${subject} is being retried after ${counted(failed_attempts, "failed attempt")}`;
-  const place = { kind: "action", name, state: pending > 0 ? "pending" : waiting > 0 ? "waiting" : "running" };
-  return h("p", {}, state(text, false), " ", name !== OTHER_ACTIONS && link("See why", place));
+/** The findings say whether that is a reason to worry. */
+function retryNote({ name, retrying, failed_attempts }: ActionBacklog): Child {
+  const attempts = failed_attempts > 1 && `, after ${retrying > 1 ? "up to " : ""}${failed_attempts} failed attempts`;
+  const why = name !== OTHER_ACTIONS && link("See why", { kind: "action", name, state: "failing" });
+  return h("p", {}, `${visible(name)}: ${count(retrying)} being retried`, attempts, " ", why);
 }
 
 function migrationCard({ step, done, total, later, closed }: Migration): Child {

@@ -6,7 +6,9 @@ import { JobList } from "./jobs.ts";
 import { KeyBrowser } from "./keys.ts";
 import { followLeases } from "./leases.ts";
 import { Overview } from "./overview.ts";
-import { note, Panel, state } from "./panel.ts";
+import { note, Panel, state, visible } from "./panel.ts";
+import { type Part, type Place, placeOf } from "./places.ts";
+import { ALL_TIMERS } from "../../machine/timers/timer_rows.ts";
 import { TimerList } from "./timers.ts";
 
 type Rights = Readonly<{ name: string | null; read: string[]; write: string[] }>;
@@ -52,61 +54,98 @@ function signOut(): void {
   askForToken(false);
 }
 
+/** Returns the token's rights, or a message that says why it has none. */
+function readRights(api: Api): Promise<Rights | string> {
+  // A node that refuses its values to this host may still show its health.
+  const explain = (error: ApiError) => error.status === 403 ? error.message : Promise.reject(error);
+  return api.get<Rights>("token").then(({ body }) => body, explain);
+}
+
 function signIn(token: string | null): void {
   const panel = new Panel("connecting");
   showScreen([], panel.element);
-  whileVisible(token, [], (api) =>
-    panel.repeat(api.signal, 2000, async () => {
-      // A node that refuses its values to this host may still show its health.
-      const explain = (error: ApiError) => error.status === 403 ? error.message : Promise.reject(error);
-      showCluster(token, await api.get<Rights>("token").then(({ body }) => body, explain));
-    }));
+  whileVisible(token, (api) => panel.repeat(api.signal, 2000, async () => showCluster(token, await readRights(api))));
 }
 
-/** `rights` is the token's rights, or a message that says why it has none. */
 function showCluster(token: string | null, rights: Rights | string): void {
   if (token !== null) storageIfAllowed()?.setItem(STORAGE_KEY, token);
   const { name, read, write }: Rights = typeof rights === "string" ? { name: null, read: [], write: [] } : rights;
   const roots = [...new Set([...write, ...read])];
-  const overview = new Overview("overview");
+  const overview = new Overview(roots.some((root) => ALL_TIMERS.startsWith(root)));
   const keys = new KeyBrowser(roots, () => overview.lacksQuorum);
   const jobs = new JobList(keys.linkTo);
   const leases = new Panel("leases", h("h2", {}, "Leases"));
   const timers = new TimerList(() => overview.lacksQuorum);
   const collections = new CollectionBrowser(roots, () => overview.lacksQuorum);
-  timers.panel.element.hidden = collections.panel.element.hidden = true;
-  const store = roots.length > 0
-    ? [timers.panel.element, collections.panel.element, keys.panel.element, jobs.panel.element, leases.element]
-    : [note(`No keys are shown: ${typeof rights === "string" ? rights : "this token may read none"}`)];
+  const toCollections = jumpTo("Collections", collections.panel);
+  timers.panel.element.hidden = collections.panel.element.hidden = toCollections.hidden = true;
+  const jumps = [toCollections, jumpTo("Keys", keys.panel), jumpTo("Jobs", jobs.panel), jumpTo("Leases", leases)];
+  const store = [
+    timers.panel.element,
+    collections.panel.element,
+    keys.panel.element,
+    jobs.panel.element,
+    leases.element,
+  ];
   const account = [note("Read-only view", name && ` for ${name}`), token !== null && button("Sign out", signOut)];
-  showScreen(account, overview.element, ...store);
-  whileVisible(token, [], (api) => overview.follow(api));
-  if (roots.length === 0) return;
-  whileVisible(token, ["hashchange"], (api) => {
-    const given = placeOf("prefix", "key", "cursor", "leases");
-    const prefix = given.prefix ?? given.key ?? roots[0]!;
-    const place = { ...given, prefix };
-    keys.follow(api, place);
-    jobs.follow(api, prefix);
-    followLeases(leases, api, place, keys.linkTo);
+  const nav = roots.length > 0 && h("nav", { class: "row tabs", "aria-label": "Sections" }, ...jumps);
+  showScreen(account, nav, scopeNote(rights, roots), overview.element, ...roots.length > 0 ? store : []);
+  whileVisible(token, (api) => {
+    overview.follow(api);
+    if (token !== null && typeof rights !== "string") followRights(api, rights);
   });
+  if (roots.length === 0) return;
+  followPlace(token, "keys", (api, place) => {
+    const prefix = place.prefix ?? place.key ?? roots[0]!;
+    keys.follow(api, { ...place, prefix });
+    jobs.follow(api, prefix);
+  });
+  followPlace(token, "leases", (api, place) => followLeases(leases, api, place, keys.linkTo));
   overview.onMachine = (hasMachine) => {
     if (!hasMachine || !collections.panel.element.hidden) return;
-    collections.panel.element.hidden = false;
-    whileVisible(token, ["hashchange"], (api) => {
-      timers.follow(api, placeOf("kind", "name", "state", "from"));
-      collections.follow(api, placeOf("collection", "search", "after"));
-    });
+    collections.panel.element.hidden = toCollections.hidden = false;
+    followPlace(token, "timers", (api, place) => timers.follow(api, place));
+    followPlace(token, "collections", (api, place) => collections.follow(api, place));
   };
 }
 
-function placeOf<Name extends string>(...names: Name[]): Record<Name, string | null> {
-  const given = new URLSearchParams(location.hash.slice(1));
-  return Object.fromEntries(names.map((name) => [name, given.get(name)])) as Record<Name, string | null>;
+function jumpTo(label: string, { element }: Panel): HTMLElement {
+  return button(label, () => element.scrollIntoView({ block: "start" }), { class: "quiet" });
 }
 
-/** Calls `follow` now and after each of the events. Its requests end at the next one, and while the tab is hidden. */
-function whileVisible(token: string | null, events: readonly string[], follow: (api: Api) => void): void {
+function scopeNote(rights: Rights | string, roots: readonly string[]): Child {
+  if (roots.includes("")) return null;
+  if (typeof rights === "string") return note(`No keys are shown: ${rights}`);
+  const scope = roots.length === 0 ? "no keys" : `only ${roots.map(visible).join(", ")}`;
+  return note(`Partial view: this token may read ${scope}. Other data and names are left out.`);
+}
+
+/** Builds the page again when the rights change, because they decide what its panels ask for. */
+function followRights(api: Api, shown: Rights): void {
+  // The overview already reports a node that does not answer, so this panel is not on the page.
+  new Panel("rights").repeat(api.signal, 2000, async () => {
+    const rights = await readRights(api);
+    if (JSON.stringify(rights) !== JSON.stringify(shown)) showCluster(api.token, rights);
+  });
+}
+
+/** Like `whileVisible`, but also begins again when this part of the fragment changes. */
+function followPlace<Name extends Part>(
+  token: string | null,
+  part: Name,
+  follow: (api: Api, place: Place<Name>) => void,
+): void {
+  let followed = "";
+  const restart = whileVisible(token, (api) => {
+    followed = JSON.stringify(placeOf(part));
+    follow(api, placeOf(part));
+  });
+  const onChange = () => JSON.stringify(placeOf(part)) !== followed && restart();
+  addEventListener("hashchange", onChange, { signal: screen.signal });
+}
+
+/** Calls `follow` whenever the tab becomes visible, and ends its requests when it is hidden. Returns how to restart. */
+function whileVisible(token: string | null, follow: (api: Api) => void): () => void {
   const { signal } = screen;
   let run = new AbortController();
   const restart = () => {
@@ -116,8 +155,9 @@ function whileVisible(token: string | null, events: readonly string[], follow: (
       follow(new Api(token, AbortSignal.any([signal, run.signal]), () => askForToken(token !== null)));
     }
   };
-  for (const name of ["visibilitychange", ...events]) addEventListener(name, restart, { signal });
+  addEventListener("visibilitychange", restart, { signal });
   restart();
+  return restart;
 }
 
 signIn(storageIfAllowed()?.getItem(STORAGE_KEY) ?? null);

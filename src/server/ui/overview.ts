@@ -2,8 +2,9 @@
 import { type Child, h } from "./dom.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
 import type { Api } from "./api.ts";
+import { type Finding, findingView, headline } from "./findings.ts";
 import { type MachineStatus, machineView } from "./machine.ts";
-import { count, duration, note, Panel, state, table } from "./panel.ts";
+import { count, duration, note, ownCopyWarning, Panel, state, table } from "./panel.ts";
 import { plots, type Reading, withReading } from "./plots.ts";
 
 type Count = "keys" | "leases" | "limit_leases" | "connections" | "polls";
@@ -15,7 +16,7 @@ interface Status extends MachineStatus {
   readonly votes: boolean;
   readonly members: readonly { uid: string; address: string | null }[];
   readonly peers: readonly { uid: string; heard_ms: number | null; answers: boolean | null }[];
-  readonly findings: readonly { level: string; text: string; next: string }[];
+  readonly findings: readonly Finding[];
   readonly usage: { bytes: number; max_bytes: number; keys: number; leases: number } | null;
   readonly tokens: readonly (
     & { name: string }
@@ -29,28 +30,27 @@ export class Overview extends Panel {
   /** Called after each refresh. */
   onMachine: (hasMachine: boolean) => void = () => {};
 
-  get lacksQuorum(): boolean {
-    return this.#readings.at(-1)?.metrics.get("quorum") === 0;
+  lacksQuorum = false;
+
+  /** `listsTimers` says whether the token may list timers and actions. */
+  constructor(private readonly listsTimers: boolean) {
+    super("overview");
   }
 
   follow(api: Api): void {
     this.repeat(api.signal, 2000, async () => {
       const [{ body: status }, metrics] = await Promise.all([api.get<Status>("status"), api.get<string>("metrics")]);
       this.#readings = withReading(this.#readings, metrics.body, performance.now());
-      const isHealthy = status.findings.every(({ level }) => level === "notice");
-      const hasProblem = status.findings.some(({ level }) => level === "problem");
-      const health = hasProblem ? "Degraded" : isHealthy ? "Healthy" : "Running short";
-      const verdict = this.lacksQuorum ? "No quorum" : health;
+      this.lacksQuorum = status.findings.some(({ code }) => code === "no_quorum");
       this.onMachine(status.activity?.backlogs !== undefined);
       document.title = `Paxos node ${status.uid}`;
       this.show(
-        h("h2", {}, state(verdict, isHealthy), ` as seen by node ${status.uid}`),
-        ...status.findings.map(({ level, text, next }) =>
-          h("p", { class: "bad" }, level === "problem" ? text : `${text}; ${next}`)
-        ),
+        h("h2", {}, headline(status.findings), ` as seen by node ${status.uid}`),
+        ...status.findings.map((finding) => findingView(finding, this.listsTimers)),
         h("div", { class: "cards" }, ...status.members.map((member) => memberCard(status, member))),
         h("div", { class: "cards" }, ...plots(this.#readings), quotaCard(status)),
-        machineView(status),
+        status.machine && ownCopyWarning(this.lacksQuorum ? "" : null),
+        machineView(status, this.listsTimers),
         tokenTable(status),
       );
     });

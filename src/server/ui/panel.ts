@@ -1,6 +1,7 @@
 // A part of the page that refreshes itself, and the elements that the parts share.
 import { type Child, h } from "./dom.ts";
 import { ApiError, encodeQuery, type Query } from "./api.ts";
+import { fragmentWith } from "./places.ts";
 
 export class Panel {
   readonly #problem: HTMLElement = h("p", { class: "problem", role: "status" });
@@ -23,7 +24,7 @@ export class Panel {
         await refresh();
       } catch (error) {
         if (signal.aborted) return;
-        // Stop after a refusal. Retrying would be refused again, and would fill the audit log.
+        // Stop after a refusal. Retrying would fill the audit log, and new rights replace all panels.
         const isFinal = error instanceof ApiError && [400, 403].includes(error.status);
         if (isFinal || this.#content.textContent === "Loading…") this.show();
         this.#problem.textContent = (error as Error).message;
@@ -56,16 +57,27 @@ export function state(text: string, isGood: boolean): HTMLElement {
   return h("span", { class: isGood ? "good" : "bad" }, text);
 }
 
+/** Every panel that reads with `local` begins with this. */
+export function ownCopyWarning(local: "" | null): Child {
+  return local !== null && state("Without a quorum, this is the node's own copy. It may be out of date.", false);
+}
+
 export function table(names: readonly string[], rows: readonly Child[][]): Child {
   const rowOf = (cells: Child[]) => h("tr", {}, ...cells.map((cell, at) => h("td", { "data-name": names[at]! }, cell)));
   const head = h("tr", {}, ...names.map((name) => h("th", {}, name)));
   return rows.length > 0 && h("table", {}, h("thead", {}, head), h("tbody", {}, ...rows.map(rowOf)));
 }
 
-/** Links to a view of this page. The fragment never reaches a server. */
+/** Links to a view of one panel. The fragment never reaches a server. */
 export function link(text: string, place: Query, isCurrent = false): HTMLElement {
+  // The other panels' parts are added on a click, because they may change while the link is shown.
+  const onclick = (event: MouseEvent) => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    location.hash = fragmentWith(place);
+  };
   return Object.values(place).every((value) => `${value}`.isWellFormed())
-    ? h("a", { href: `#${encodeQuery(place)}`, "aria-current": isCurrent && "true" }, text)
+    ? h("a", { href: `#${encodeQuery(place)}`, onclick, "aria-current": isCurrent && "true" }, text)
     : h("span", {}, `${text} (no URL can name this key: use paxos kv list)`);
 }
 

@@ -3,12 +3,13 @@ import type { ListedTimer } from "../../client/calls/connection.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import type { Api } from "./api.ts";
 import { type Child, h } from "./dom.ts";
-import { commandToCopy, duration, link, note, Panel, shortened, table, visible } from "./panel.ts";
+import { commandToCopy, duration, link, note, ownCopyWarning, Panel, shortened, table, visible } from "./panel.ts";
+import type { Place } from "./places.ts";
 
 const PAGE_ROWS = 25;
-const STATES: readonly string[] = ["pending", "waiting", "running", "failed", "held"];
+const STATES: readonly string[] = ["pending", "waiting", "running", "failed", "failing", "held"];
 
-type TimerPlace = Readonly<Record<"kind" | "name" | "state" | "from", string | null>>;
+type TimerPlace = Place<"timers">;
 
 export class TimerList {
   readonly panel: Panel = new Panel("timers");
@@ -41,7 +42,8 @@ export class TimerList {
         .catch((error) => (reveal(), Promise.reject(error)));
       const title = `${state![0]!.toUpperCase()}${state!.slice(1)} ${kind}s${name === null ? "" : `: ${name}`}`;
       this.panel.show(
-        h("div", { class: "row" }, h("h2", {}, title), link("Close", {})),
+        h("div", { class: "row" }, h("h2", {}, title), link("Close", { state: null })),
+        ownCopyWarning(local),
         ...commandsFor(body.timers, place),
         timerTable(body.timers, place) || note(body.after === undefined ? "There are none." : "None on this page."),
         h(
@@ -62,24 +64,22 @@ function commandsFor(timers: readonly ListedTimer[], { state }: TimerPlace): Chi
   return [...names].filter((name) => typeof name === "string" && !/^-|^$|\p{C}/u.test(name)).flatMap((name) => {
     const which = `${quoted(name as string)}${state === "held" ? " --state held" : ""}`;
     // Cancelling the pending ones would include those that have never failed.
-    return ["retry", ...state === "pending" ? [] : ["cancel"]].map((verb) =>
-      commandToCopy(`paxos machine ${verb} ${which}`)
-    );
+    const cancel = state === "pending" ? [] : [`cancel ${which}${state === "failing" ? " --state failing" : ""}`];
+    return [`retry ${which}`, ...cancel].map((command) => commandToCopy(`paxos machine ${command}`));
   });
 }
 
-function timerTable(timers: readonly ListedTimer[], { kind, state }: TimerPlace): Child {
+function timerTable(timers: readonly ListedTimer[], { kind }: TimerPlace): Child {
   const nowMs = Date.now();
   const when = (at: number): string => at > nowMs ? `in ${duration(at - nowMs)}` : `${duration(nowMs - at)} ago`;
-  const rows = timers.map(({ id, call: [name, argument = null], at, failed_at, error, attempt, attempts }) => [
+  const rows = timers.map(({ id, call: [name, argument = null], state, at, failed_at, error, attempt, attempts }) => [
     visible(String(name)),
     ...kind === "timer" ? [] : [`${attempt} of ${attempts}`],
-    state === "running" ? "-" : when(failed_at ?? at),
+    state === "running" ? "running" : `${state === "failed" ? "failed" : "due"} ${when(failed_at ?? at)}`,
     error === undefined ? "-" : visible(shortened(String(error), 1000)),
     h("details", { "data-id": id }, h("summary", {}, h("code", {}, visible(id))), argumentView(argument)),
   ]);
-  const time = state === "failed" ? "Failed" : "Next run";
-  return table(["Name", ...kind === "timer" ? [] : ["Attempts"], time, "Last error", "ID, argument"], rows);
+  return table(["Name", ...kind === "timer" ? [] : ["Attempts"], "State", "Last error", "ID, argument"], rows);
 }
 
 function argumentView(argument: unknown): Child {

@@ -2,7 +2,7 @@
 import { button, type Child, download, h } from "./dom.ts";
 import { formatBytes } from "../../common/byte_sizes.ts";
 import type { Api } from "./api.ts";
-import { note, visible } from "./panel.ts";
+import { note } from "./panel.ts";
 
 const MAX_VERSIONS = 10;
 /** Laying out a megabyte of text would freeze the page. */
@@ -64,13 +64,13 @@ export class SelectedKey {
     this.#historyDueMs = startMs + 20 * (performance.now() - startMs);
   }
 
-  view(): Child {
+  view(id: string, title: Child): Child {
     const { entry } = this.#value;
     const { versions, reach } = this.#history;
     return h(
       "div",
-      { id: "versions", class: "stack", "data-key": this.key },
-      h("h3", {}, visible(this.key)),
+      { id, class: "stack versions", "data-key": this.key },
+      h("h3", {}, title),
       entry === undefined ? note("This key does not exist.") : versionView(entry),
       h("h2", {}, "History", this.lacksHistory && h("span", { class: "note" }, " not up to date yet")),
       ...versions.filter(({ revision }) => revision < (entry?.revision ?? Infinity)).map(versionView),

@@ -38,6 +38,32 @@ Deno.test("the lists and counts of each state agree with the list of everything"
   assertEquals(seen.size, BACKLOG_STATES.length);
 });
 
+Deno.test("the failing actions are those that the list of everything shows with an error or a lost attempt", () => {
+  const random = new Random(2);
+  const post = new ClusterPost();
+  const seen = new Set<string>();
+  for (let round = 0; round < 25; round++) {
+    const name = random.pick(["mail", "mailAll"]);
+    post.order({ name, count: 3, inMs: random.pick([0, 0, 1e6]) });
+    for (const claim of post.claim({ name, limit: 1 + random.below(5) })) {
+      if (random.chance(0.7)) {
+        post.finish(claim, random.pick([FINAL, { error: "again" }, { error: "again" }, {}]), name);
+      }
+    }
+    if (random.chance(0.1)) post.do(".timers.retry", { state: "failing" });
+    post.wait(random.pick([0, 0, 11_000]));
+    const failing = post.listed().filter(({ error, attempt }) => error !== undefined || attempt! > 1);
+    const ids = (list: Listed[]) => list.map(({ id }) => id).sort();
+    assertEquals(ids(pagesOf(post, { state: "failing", kind: "action", limit: 2 }).flat()), ids(failing));
+    assertEquals(ids(pagesOf(post, { state: "failing" }).flat()), ids(failing));
+    for (const { name, retrying, failed } of post.ask<Backlogs>(".timers.counts").actions) {
+      assertEquals(retrying + failed, failing.filter(({ call }) => call[0] === name).length);
+    }
+    for (const { state } of failing) seen.add(state);
+  }
+  assertEquals(seen.size, BACKLOG_STATES.length);
+});
+
 Deno.test("a failed action is on the first page, and is retried in one call, however many others wait", () => {
   const post = standalone();
   post.order({ name: "mailAll", count: 300, text: "x".repeat(2000) });
@@ -89,7 +115,7 @@ Deno.test(".timers and .collections refuse invalid options", () => {
   for (const limit of [0, "1", 1.5, null]) assertThrows(() => post.listed({ limit }), Error, '"limit" must');
   assertThrows(() => post.listed({ kind: "job" }), Error, '"kind" must');
   assertThrows(() => post.do(".timers.cancel", { state: "all", kind: "timer" }), Error, "some of these");
-  for (const argument of [{ name: ".timers" }, { name: "log/" }, { names: "log" }]) {
-    assertThrows(() => post.ask(".collections", argument), Error, 'only the "name"');
+  for (const argument of [{ prefix: "log/" }, { prefix: 1 }, { name: "log" }]) {
+    assertThrows(() => post.ask(".collections", argument), Error, 'only a "prefix"');
   }
 });

@@ -96,13 +96,13 @@ Deno.test("paged retry and cancel calls process each action, failed timer and fa
 Deno.test("the metrics of timers and failed_timers include actions, without arguments or errors", async () => {
   const post = new ClusterPost();
   const { waiting } = oneOfEach(post);
-  await assertSeen(post.cluster, `${ALL_WELL}failed_timers`, "1 action has failed (mail)");
+  await assertSeen(post.cluster, "ABC ready, doctor fails: failed_timers", "1 action has failed (mail)");
   const { shown } = await observe(post.cluster);
   for (const secret of ["private", FINAL.error!]) assert(!shown.includes(secret), shown);
   const now = post.listed({ id: waiting })[0]!.at + 700;
   const { timers, backlogs } = timerActivity(post.cluster.node("B").state.store, now, null, true);
   assertEquals(timers, { pending: 2, overdue: 1, overdue_ms: 700, failed: 1 });
-  const counts = { pending: 1, waiting: 1, running: 1, failed: 1, waiting_ms: 700, failed_attempts: 0 };
+  const counts = { pending: 1, waiting: 1, running: 1, failed: 1, waiting_ms: 700, retrying: 0, failed_attempts: 0 };
   assertEquals(backlogs!.actions, [{ name: "mail", ...counts }]);
 });
 

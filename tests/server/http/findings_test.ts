@@ -102,14 +102,14 @@ systemTest("the log, status, doctor, /status and the metrics agree on what has r
   for (const path of ["/readyz", "/healthz", "/livez"]) assertEquals((await it.ask("", `GET ${path}`)).status, 200);
 });
 
-systemTest("a write that is too large for the remaining space causes a warning, but does not fail doctor", async () => {
+systemTest("a write that is too large for the remaining space is a notice, for /status as for doctor", async () => {
   await using it = await startWithTokens();
   const levels = async () =>
     JSON.parse((await it.ask("b", "GET /status")).text).findings
       .flatMap(({ level, code }: NodeFinding) => code === WRITE_REFUSED ? [level] : []);
   await it.setQuota(1000);
   assertEquals((await it.ask("b", "PUT /values/b/1", "x".repeat(2000))).status, 507);
-  assertEquals(await levels(), ["warning"]);
+  assertEquals(await levels(), ["notice"]);
   const { code, printed } = await it.run("doctor");
   assertEquals(code, 0);
   assertStringIncludes(printed.join("\n"), "has refused a write");

@@ -22,7 +22,7 @@ chromiumTest("the page lists items and failed actions as text, within a token's 
   await sees("#collections tr", '["main hall",26]');
   await page.getByLabel("Key of an item").fill("main hall, 7");
   await follow('["main hall",7]');
-  await sees("#versions pre", '{"guest":"<img');
+  await sees("#item pre", '{"guest":"<img');
   assertEquals(await page.locator("#collections tbody tr").count(), 1);
 
   await follow("See why");

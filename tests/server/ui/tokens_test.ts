@@ -3,6 +3,7 @@ import { assertEquals } from "../../assert.ts";
 import { TestTokens } from "../http/access.ts";
 import { chromiumTest, closeBrowser } from "../../learn/lab/browser.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
+import { failOnce, Hall } from "../../machine/actions/hall.ts";
 import { visit } from "./visit.ts";
 
 Deno.test.afterAll(closeBrowser);
@@ -21,7 +22,7 @@ chromiumTest("the page shows which resources are nearly exhausted, and what each
 
   await page.goto(http.url("/"));
   await tab.signIn("mail");
-  await sees("#overview h2", "Running short");
+  await sees("#overview h2", "Needs attention");
   await sees("#overview p", /the store holds .* raise the quota/);
   const cells = await page.locator("#overview tr", { hasText: "shop" }).locator("td").allTextContents();
   assertEquals(cells.slice(0, 4), ["shop", "10.1 kB of 20 kB", "1", "1 of 5"]);
@@ -42,3 +43,30 @@ chromiumTest("the page shows the calls that the token may make, with their names
   await tab.sees("#machine tr", "<b>addcommand1");
   assertEquals(await tab.page.getByText("hidden").count(), 0);
 });
+
+chromiumTest(
+  "the page says that a view is partial, names nothing beyond it, and follows the token's rights",
+  async () => {
+    const reading = (...read: string[]) => ({ viewer: { read } });
+    const tokens = new TestTokens(reading("_machine/notes/"));
+    await using tab = await visit({ tokens, createMachine: () => new Hall() });
+    const { page, sees, client } = tab;
+    await client.connect(Hall).do("later", 0);
+    await failOnce(client, "mail", 1);
+    await page.goto(tab.http.url("/ui/"));
+    await tab.signIn("viewer");
+    await sees("#overview p", /1 action has failed.*1 timer has failed/);
+    assertEquals(/mail|hook|crash|seats/.exec((await page.locator("main").textContent())!), null);
+    await sees("main > p", "Partial view: this token may read only _machine/notes/");
+
+    await page.evaluate('location.hash = "collection=seats"');
+    await sees("#collections .problem", "Permission denied");
+    tokens.replace(reading("_machine/s", "_machine/seats/"));
+    await sees("#collections nav", /^seats 0$/);
+    assertEquals(await page.getByText("Permission denied").count(), 0);
+
+    tokens.replace(reading(""));
+    await sees("#overview p", "has failed (mail)");
+    assertEquals(await page.getByText("Partial view").count(), 0);
+  },
+);

@@ -35,3 +35,5 @@ export const FAILED_JOB = {
   value: "failed 3 web-1 2026-01-31T03:00:00Z 5f3a91c2",
   flags: "710001000001007",
 } as const;
+
+export type Tab = Awaited<ReturnType<typeof visit>>;

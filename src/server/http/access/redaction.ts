@@ -2,9 +2,12 @@
 import type { StatusResult } from "../../../protocol/requests.ts";
 import { jsonBytes } from "../../../store/limits.ts";
 import { MAX_LIST_BYTES } from "../../../store/rows/listing.ts";
+import { MACHINE_PREFIX } from "../../../machine/machine_keys.ts";
+import { ALL_TIMERS } from "../../../machine/timers/timer_rows.ts";
 import { publicStatus } from "../findings.ts";
 import type { Access } from "./access.ts";
 import type { Leases, LeaseViewer } from "./leases.ts";
+import { withoutMachineNames } from "./machine_names.ts";
 import { EVERY_KEY } from "./rights.ts";
 
 interface LeasePage {
@@ -16,7 +19,10 @@ interface LeasePage {
 const SCAN_LEASES = 1000;
 
 export function shownStatus<T extends StatusResult>(access: Access, status: T): T {
-  return access.may("read", EVERY_KEY) ? status : publicStatus(status);
+  if (access.may("read", EVERY_KEY)) return status;
+  const may = (key: string): boolean => access.may("read", { key, prefix: true });
+  const shown = publicStatus(status);
+  return may(MACHINE_PREFIX) ? shown : withoutMachineNames(shown, may(ALL_TIMERS));
 }
 
 /**
