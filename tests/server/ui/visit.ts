@@ -6,8 +6,10 @@ import { newContext } from "../../learn/lab/browser.ts";
 
 /** Starts a cluster and a blank tab. Disposal fails if the page has thrown or violated its policy. */
 export async function visit(options: Parameters<typeof HttpCluster.start>[0] = {}) {
-  const [http, context] = await Promise.all([HttpCluster.start({ ui: uiFiles, ...options }), newContext()]);
+  // Loading these blocks the event loop. Running nodes would report that as a pause, for a minute.
+  const [context] = await Promise.all([newContext(), uiFiles()]);
   const page = await context.newPage();
+  const http = await HttpCluster.start({ ui: uiFiles, ...options });
   const client = await http.servers.client();
   const errors: string[] = [];
   const requests: string[] = [];
