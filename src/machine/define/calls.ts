@@ -63,6 +63,8 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
   throw new RefusalError({
     code: hasExtraArguments ? "argument" : "unknown_name",
     text: `${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`,
+    // A token may have the right to only some of the calls.
+    redactedText: `this is no ${kind} of this machine: see its calls with paxos machine show`,
   });
 }
 

@@ -40,6 +40,16 @@ systemTest("the status, the metrics and /rpc name only the calls and collections
   assert(!ofTimers.includes("ballots"));
 });
 
+systemTest("the refusal of an unknown call lists no other calls in a cluster with a secret", async () => {
+  const rights = { app: { write: ["_machine/commands/x", "_machine/queries/x"] } };
+  await using it = await startWithTokens(rights, { secret: true, createMachine: () => new Hall() });
+  for (const request of ["POST /commands/xyz", "GET /queries/xyz"]) {
+    const { text } = await it.ask("app", request);
+    assertStringIncludes(text, "of this machine");
+    assert(!/later|echo/.test(text), text);
+  }
+});
+
 Deno.test("a partial status has no names of indexes, migrating collections or calls", () => {
   const named = (code: string) => ({ code, text: "crash", next: "crash" });
   const status = {
