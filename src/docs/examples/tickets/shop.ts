@@ -10,7 +10,8 @@ const Email = z.email().max(100).toLowerCase();
 const Token = z.string().min(16).max(64);
 const Hold = z.object({ seat: Seat, token: Token });
 const Seats = z.array(Seat).min(1).refine((seats) => new Set(seats).size === seats.length, "a seat is listed twice");
-const Purchase = z.object({ seats: Seats, token: Token, name: z.string().min(1).max(80), email: Email });
+const Name = z.string().trim().min(1).max(80);
+const Purchase = z.object({ seats: Seats, token: Token, name: Name, email: Email });
 
 const Order = z.object({
   id: z.string(),
