@@ -70,6 +70,7 @@ DEVICES.slice(0, 2).forEach(([device, size, press]) => {
     async ({ open }) => {
       const page = await open("#play", size);
       await removePauses(page);
+      page.on("dialog", (dialog) => dialog.accept());
       await page.click(".more summary");
       for (const count of ["3", "5", "7"]) {
         await page.getByLabel("How many").selectOption(count);

@@ -8,8 +8,10 @@ import {
   knows,
   masters,
   mend,
+  restart,
   submit,
   switchOff,
+  switchOn,
   wait,
   wires,
 } from "../../../src/learn/lab/model/actions.ts";
@@ -27,10 +29,74 @@ import { summarize } from "./summarize.ts";
 /** Matches every verdict that reports a safety violation. */
 const ALARM = /A rule is broken|They disagree|at the same time/;
 
+/** Checks that the list of values agrees with the chain, and that it never takes back "not chosen". */
+function assertOrdersAreTrue({ moments, last: { orders, decided } }: Run, place: string): void {
+  const listed = orders.filter(({ outcome }) => outcome === "chosen")
+    .map(({ value, reason }) => `${value} ${/@\d+/.exec(reason)}`);
+  const chosen = decided.filter(({ drink }) => drink !== null)
+    .map(({ text, instanceNumber }) => `${text.split(", ").filter((part) => !/ /.test(part))} @${instanceNumber}`);
+  assertEquals(listed.toSorted(), chosen.toSorted(), place);
+  for (const [index, { outcome }] of orders.entries()) {
+    const wasGivenUp = moments.some(({ orders }) => orders[index]?.outcome === "not chosen");
+    assertEquals(wasGivenUp, outcome === "not chosen", place);
+  }
+}
+
+function fatesOf({ last }: Run): string[] {
+  return last.orders.map(({ value, outcome, reason }) => `${value}: ${outcome}: ${reason}`);
+}
+
+Deno.test("twenty values that wait at one node get an instance each, in their order", () => {
+  const run = new Run(FREE_PLAY);
+  const drinks = Array.from({ length: 20 }, (_, index) => `drink${index}`);
+  for (const drink of drinks) submit(run, "A", drink, true);
+  run.until(() => run.isIdle, 2000);
+  assertEquals(run.last.decided.map(({ text }) => text), drinks);
+  assertOrdersAreTrue(run, "");
+});
+
+Deno.test("a value is lost with its node before any accept, and afterwards stays open until its instance is decided", () => {
+  const run = new Run(FREE_PLAY);
+  submit(run, "A", "tea", true);
+  restart(run, "A");
+  submit(run, "A", "tea", true);
+  run.until(holds("A", "tea"));
+  handle(run, "lose", "A>B accept", "A>C accept");
+  switchOff(run, "A");
+  const cause = "A went off, and forgot the request.";
+  assertEquals(fatesOf(run), [`tea: not chosen: ${cause}`, `tea: unknown: ${cause} It may still be chosen in @1.`]);
+  const revived = run.upTo(run.last.index);
+  switchOn(revived, "A");
+  revived.until(knows("B", "tea"));
+  assertEquals(fatesOf(revived), [`tea: not chosen: ${cause}`, "tea: chosen: in @1."]);
+  decide(run, "B", "coffee");
+  assertEquals(fatesOf(run).slice(1), [`tea: not chosen: ${cause} @1 chose something else.`, "coffee: chosen: in @1."]);
+});
+
+Deno.test("a value waits at a paused node, and its outcome is unknown once a node without a majority has timed out", () => {
+  const run = new Run(FREE_PLAY);
+  run.act({ kind: "pause", node: "A" });
+  submit(run, "A", "tea", true);
+  assertEquals(fatesOf(run), ["tea: waiting: at A, which is paused."]);
+  wires(run, "A", cut);
+  run.act({ kind: "resume", node: "A" });
+  assertEquals(fatesOf(run), ["tea: waiting: for a majority in @1."]);
+  wait(run, 6000);
+  assertEquals(fatesOf(run), ["tea: unknown: A got no majority for it in time. It may still be chosen in @1."]);
+});
+
+Deno.test("a run with slow disks is not idle while a value waits for a save", () => {
+  const run = new Run({ ...FREE_PLAY, slowDisks: true });
+  submit(run, "A", "tea", true);
+  run.until(() => run.isIdle);
+  assertEquals(fatesOf(run), ["tea: chosen: in @1."]);
+});
+
 Deno.test("free play decides twice and reports no violation if the same value is written twice", () => {
   const run = new Run(DEFAULT_START);
   // More writes than the lab has clients.
-  const drinks = ["tea", "tea", "coffee", "tea", "tea", "tea", "tea", "tea", "tea", "coffee"];
+  const drinks = Array.from({ length: run.world.clients.length + 2 }, (_, index) => index % 3 ? "tea" : "coffee");
+  drinks.push("coffee");
   for (const drink of drinks) {
     submit(run, "A", drink, true);
     run.until(() => run.isIdle);
@@ -127,6 +193,7 @@ scaledTest("random moves in free play never report a violation while all rules a
       const place = `seed ${seed}, moment ${moment.index}: ${verdictOf(moment)}`;
       assert(!ALARM.test(verdictOf(moment)) && disagreement(moment) === null && masters(moment).length < 2, place);
     }
+    assertOrdersAreTrue(run, `seed ${seed}`);
     decisions += run.last.decided.length;
   }
   assert(decisions > 2 * seeds, `only ${decisions} decisions were made`);

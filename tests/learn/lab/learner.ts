@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 // Plays lessons and puzzles in the browser, by touch or by keyboard.
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import type { Lesson } from "../../../src/learn/lab/lessons/lesson.ts";
 import { PATH } from "../../../src/learn/lab/lessons/path.ts";
 import { codesIn } from "../../../src/learn/lab/puzzles/board.ts";
@@ -28,6 +28,9 @@ async function touch(page: Page, selector: string, label?: string): Promise<void
     const x = left + width / 2;
     const y = top + height / 2;
     if (!element.contains(document.elementFromPoint(x, y))) throw new Error(`${label ?? selector} is covered`);
+    // A test taps faster than a student, so the browser would report double clicks, which the page ignores.
+    const single = (event: Event) => void Object.defineProperty(event, "detail", { value: 1 });
+    addEventListener("click", single, { once: true, capture: true });
     const clicked = new Promise((resolve) => addEventListener("click", () => resolve(null), { once: true }));
     Object.assign(globalThis, { clicked });
     return { x, y };
@@ -146,13 +149,22 @@ export function cutOffControls(page: Page): Promise<string[]> {
   );
 }
 
+/** Returns whether an element is entirely in the window, with nothing in front of its middle. */
+export function isInSight(locator: Locator): Promise<boolean> {
+  return locator.evaluate((element) => {
+    const { left, top, bottom, width, height } = element.getBoundingClientRect();
+    const front = document.elementFromPoint(left + width / 2, top + height / 2);
+    return top >= 0 && Math.floor(bottom) <= innerHeight && element.contains(front);
+  });
+}
+
 /** Each prepare arrives just before the rival's accept. */
 const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A nack", "A>B prepare"]
   .concat(["B>A promise", "C>B accept", "B>C nack", "C>B prepare", "B>C promise", "A>B accept", "B>A nack"]);
 
-/** Delivers a message, such as "A>B prepare". */
-async function deliver(page: Page, name: string, press: Press): Promise<void> {
-  const selector = `.letter[data-key^="${name}"]`;
+/** Delivers a message, such as "A>B prepare", or the first one if the name is empty. */
+export async function deliver(page: Page, name: string, press: Press): Promise<void> {
+  const selector = name === "" ? ".letter" : `.letter[data-key^="${name}"]`;
   if (press === tap) await touch(page, selector);
   else await page.press(selector, "Enter");
   await settle(page);

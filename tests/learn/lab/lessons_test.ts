@@ -164,6 +164,28 @@ function describe({ run, chartedFrom, visibility }: LessonProgress, withCost: bo
   });
 });
 
+Deno.test("a bookmark leads back to the same step and the same nodes, from every stop of every lesson", () => {
+  const place = ({ step, run, answer, earlier }: LessonProgress) => [step, summarize(run.last), answer, earlier.length];
+  for (const lesson of LESSONS) {
+    const progress = new LessonProgress(lesson);
+    while (!progress.isAtEnd) {
+      const { exercise } = progress.current;
+      if (exercise !== undefined) exercise.solve(progress.run);
+      if (progress.options.length > 0 && progress.answer === null) progress.take(progress.options.at(-1)!);
+      else progress.next();
+      const resumed = new LessonProgress(lesson);
+      resumed.resume(progress.bookmark);
+      assertEquals(place(resumed), place(progress), lesson.id);
+    }
+  }
+});
+
+Deno.test("a bookmark of another version stops at the first step that it does not finish", () => {
+  const progress = new LessonProgress(LESSONS[0]!);
+  progress.resume(Array(50).fill(["No such option"]));
+  assertEquals(progress.step, LESSONS[0]!.steps.findIndex(({ options }) => options !== undefined));
+});
+
 Deno.test("a lesson reports a failed attempt at its exercise, and lets the student retry", () => {
   const duel = new LessonProgress(LESSONS.find(({ id }) => id === "backoff")!);
   deliver(duel.run, "A>B prepare", "B>A promise", "A>B accept");

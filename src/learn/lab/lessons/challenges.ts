@@ -1,6 +1,8 @@
 // The puzzles that need a slow disk or a clock. The board's search covers neither, so they are written as exercises.
 import { cut, deliver, disagreement, elect, masters, restart, submit, wait, wires } from "../model/actions.ts";
+import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
+import { seenFlights, type Visibility } from "../model/visibility.ts";
 import { BOARD_TASK } from "../puzzles/puzzles.ts";
 import { all, type Lesson } from "./lesson.ts";
 
@@ -8,6 +10,14 @@ const TELL = all(
   { label: "Tell A: tea", play: (run) => submit(run, "A", "tea") },
   { label: "Tell C: coffee", play: (run) => submit(run, "C", "coffee") },
 );
+
+const WITH_DISKS: Visibility = { numbers: true, promises: true, late: true, disks: true };
+
+/** Returns whether both drinks are ordered, and no message is left to deliver. Nobody asks again in this puzzle. */
+function isSpent(moment: Moment): boolean {
+  const calls = moment.history!.filter(({ event }) => event?.act.kind === "call");
+  return calls.length === 2 && seenFlights(moment, WITH_DISKS).length === 0;
+}
 
 function restartBetweenRounds(run: Run): void {
   submit(run, "A", "tea");
@@ -27,7 +37,7 @@ function isolate(run: Run, node: string): void {
 export const CHALLENGES: readonly Lesson[] = [{
   id: "speak-before-save",
   title: "Quick to answer",
-  visibility: { numbers: true, promises: true, late: true, disks: true },
+  visibility: WITH_DISKS,
   steps: [{
     caption: "B says yes while it is still writing.",
     notes: [BOARD_TASK],
@@ -35,7 +45,7 @@ export const CHALLENGES: readonly Lesson[] = [{
     before: (run) => cut(run, "A", "C"),
     options: (done, run) => [...TELL(done, run), { label: "Restart B", play: (run) => restart(run, "B") }],
     exercise: {
-      outcome: ({ last }) => disagreement(last) === null ? null : "won",
+      outcome: ({ last }) => disagreement(last) !== null ? "won" : isSpent(last) ? "lost" : null,
       hint: "Choose tea with A and B. Restart B while it writes. Then choose coffee with C and B.",
       solve: restartBetweenRounds,
     },

@@ -6,6 +6,9 @@ import type { Exercise, Lesson, Option, Scene, Step } from "./lesson.ts";
 /** A checkpoint at the start of a step, for the Back button. */
 type Entry = Pick<LessonProgress, "run" | "playedFrom" | "chartedFrom" | "visibility" | "earlier">;
 
+/** For each step so far, the labels of the options that the student has used. */
+export type Bookmark = readonly (readonly string[])[];
+
 export class LessonProgress {
   run!: Run;
   /** The step, from 0. */
@@ -17,8 +20,8 @@ export class LessonProgress {
   visibility: Visibility;
   /** What the stage shows: the step, or the option that was used last. */
   scene!: Scene;
-  /** The steps before this one, each with the student's answer. */
-  earlier: readonly { readonly step: Step; readonly answer: Option | null }[] = [];
+  /** The steps before this one, each with the student's options and answer. */
+  earlier: readonly { readonly step: Step; readonly done: readonly Option[]; readonly answer: Option | null }[] = [];
   /** The options used in this step. */
   #done: Option[] = [];
   #entries: Entry[] = [];
@@ -26,6 +29,29 @@ export class LessonProgress {
   constructor(readonly lesson: Lesson) {
     this.visibility = lesson.visibility ?? {};
     this.#enter(0);
+  }
+
+  get bookmark(): Bookmark {
+    return [...this.earlier.map(({ done }) => done), this.#done].map((done) => done.map(({ label }) => label));
+  }
+
+  /**
+   * Repeats the student's way to a bookmark, without anything left to animate. An exercise that was passed gets its
+   * standard solution. A bookmark of another version is followed as far as it fits.
+   */
+  resume(bookmark: Bookmark): void {
+    for (const [step, labels] of bookmark.entries()) {
+      const { exercise } = this.current;
+      for (const label of exercise === undefined ? labels : []) {
+        const option = this.options.find((option) => option.label === label);
+        if (option !== undefined) this.take(option);
+      }
+      if (step === bookmark.length - 1 || this.isLast) break;
+      if (exercise !== undefined) exercise.solve(this.run);
+      else if (!this.isReady && this.answer === null) break;
+      this.next();
+    }
+    this.playedFrom = this.run.last.index;
   }
 
   get current(): Step {
@@ -62,13 +88,18 @@ export class LessonProgress {
     return this.step === this.lesson.steps.length - 1;
   }
 
+  /** Returns whether the student has done all that the lesson asks. */
+  get isAtEnd(): boolean {
+    return this.isLast && (this.isReady || this.answer !== null);
+  }
+
   take(option: Option): void {
     this.#done.push(option);
     this.#enact(option);
   }
 
   next(): void {
-    this.earlier = [...this.earlier, { step: this.current, answer: this.answer }];
+    this.earlier = [...this.earlier, { step: this.current, done: this.#done, answer: this.answer }];
     this.#enter(this.step + 1);
   }
 

@@ -85,6 +85,11 @@ export function explainNode(node: NodeView, moment: Moment): string {
   if (!hasVote) {
     return `${name} has lost its disk, so it may not vote until a majority has admitted it again.`;
   }
+  const forgotten = node.known.find((old) => old.instanceNumber === instanceNumber && old.value !== null);
+  if (forgotten !== undefined) {
+    return `${name} had learned ${forgotten.value} @${instanceNumber}, but had not saved that before its restart. ` +
+      "It can learn it again from the others.";
+  }
   if (retry === "backoff") {
     return `${name} got a nack in @${instanceNumber}. It waits for a random time, so that others can finish.`;
   }

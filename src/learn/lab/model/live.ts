@@ -56,6 +56,7 @@ export class LiveCluster {
       held: new Set(),
       cuts: new Set(),
       decided: this.#decided,
+      orders: [],
       majorities: [],
       violation: null,
     };

@@ -128,6 +128,16 @@ export interface Majority {
   readonly members: readonly string[];
 }
 
+/** A value that the student has told a node, and what has become of it. */
+export interface Order {
+  readonly value: string;
+  readonly told: string;
+  /** "unknown" means that the request is gone, but a proposal with the value may still win. */
+  readonly outcome: "waiting" | "chosen" | "not chosen" | "unknown";
+  /** The words that follow the outcome. */
+  readonly reason: string;
+}
+
 /** The state of a run after an event. */
 export interface Moment {
   /** The position in `Run.moments`. */
@@ -149,6 +159,8 @@ export interface Moment {
   readonly cuts: ReadonlySet<string>;
   /** The decisions, in order. */
   readonly decided: readonly Decided[];
+  /** The student's values, the oldest first. */
+  readonly orders: readonly Order[];
   /** The majorities of the latest decided instance. If two of them have different values, a rule is missing. */
   readonly majorities: readonly Majority[];
   /** The simulator's description of the first safety violation, if any. */

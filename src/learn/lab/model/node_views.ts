@@ -86,6 +86,8 @@ export function chainAfter(
   }
   const skipped = skippable
     .filter(({ instanceNumber: at, drink }) => drink !== null && at >= (before?.reached ?? 0) && at < chosenBy)
+    // A restart can take a node back to an instance that it had learned, because it saves that only with its next vote.
+    .filter(({ instanceNumber }) => !known.some((old) => old.instanceNumber === instanceNumber))
     .map(({ instanceNumber }) => ({ instanceNumber, value: null }));
   return { reached, known: [...known, ...skipped, { instanceNumber: chosenBy, value: value! }] };
 }

@@ -10,7 +10,8 @@ import { Flights } from "./flights.ts";
 import { chainAfter, drinkOf, leaseIn, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";
 import { Network } from "./network.ts";
-import { renewingInChain, scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
+import { Orders } from "./orders.ts";
+import { asTaught, scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
 import { Votes } from "./votes.ts";
 
 /** Limits the length of a run, because every moment stays in memory. */
@@ -33,6 +34,7 @@ export class Run {
   #flights: Flights;
   #votes = new Votes();
   #chain: TrueChain;
+  #orders: Orders;
   #decided: readonly Decided[] = [];
   #cuts: ReadonlySet<string> = new Set();
   #off = new Map<string, string>();
@@ -53,14 +55,17 @@ export class Run {
       saving: (name) => this.network?.saving(name),
     };
     const subject = subjectOf(start);
-    const options = worldOf(schedule, this.isRecorded ? subject : renewingInChain(subject));
+    const options = worldOf(schedule, this.isRecorded ? subject : asTaught(subject));
     this.#chain = options.chain!;
     const { clients, shortcuts } = schedule;
     // A student may write the same value twice. Only a recorded failure needs the checkers of its storm, and so does
     // a storm that may have several clusters.
     const needsOwn = this.isRecorded && (start.rule !== null || schedule.creation !== undefined);
     const checkers = needsOwn ? options.checkers! : stepCheckers(this.#chain, true);
-    this.world = new World({ ...options, checkers, clients, scheduler, shortcuts: new Set(shortcuts), goesOn: true });
+    this.#orders = new Orders(this.#chain);
+    const hostClass = this.#orders.observing(options.hostClass);
+    const overrides = { hostClass, checkers, clients, scheduler, shortcuts: new Set(shortcuts), goesOn: true };
+    this.world = new World({ ...options, ...overrides });
     this.#flights = new Flights(this.world, this.#chain);
     this.network = new Network(this.world, this.#flights, start.seed);
     this.world.start();
@@ -96,7 +101,8 @@ export class Run {
     return flights.every(({ isRelevant }) => !isRelevant) &&
       (!catchesUp || up.every(({ instanceNumber }) => instanceNumber === up[0]!.instanceNumber)) &&
       up.every(({ name, hasVote }) =>
-        hasVote && [...this.world.timers(name).keys()].every((timer) => IDLE_TIMERS.includes(timer))
+        hasVote && !this.world.hosts.get(name)!.isWriting &&
+        [...this.world.timers(name).keys()].every((timer) => IDLE_TIMERS.includes(timer))
       );
   }
 
@@ -150,6 +156,10 @@ export class Run {
       return world.step({ kind: act.kind === "lose" ? "drop" : act.kind, datagram: id }, atMs);
     }
     if ("node" in act && !world.hosts.has(act.node)) return false;
+    if (act.kind === "call" && act.operation.type === "write" && !this.isRecorded) {
+      const client = world.clients[act.client];
+      if (client?.busy === false) this.#orders.add(act.operation.value, act.node, client);
+    }
     // Advance the time to the timer's deadline, so that no timer fires early.
     const dueMs = act.kind === "timer" ? world.timers(act.node).get(act.name)?.dueMs ?? 0 : 0;
     return world.step(act, Math.max(atMs, dueMs));
@@ -171,6 +181,7 @@ export class Run {
     const before = this.moments.at(-1);
     this.#flights.update(event?.id ?? 0);
     this.#noteDecisions();
+    this.#orders.update(world, this.#flights.all);
     const nodes = new Map<string, NodeView>();
     for (const [name, host] of world.hosts) {
       const view = viewOf(host, world.timers(name), this.#off.get(name) ?? "off");
@@ -195,6 +206,7 @@ export class Run {
       held: new Set(this.network.held),
       cuts: this.#cuts,
       decided: this.#decided,
+      orders: this.#orders.all,
       majorities: this.#votes.majorities,
       violation: world.violation?.message ?? null,
     };
@@ -205,8 +217,10 @@ export class Run {
   #noteDecisions(): void {
     const { decisions } = this.#chain;
     if (decisions.size === this.#decided.length) return;
+    const fresh = [...decisions].slice(this.#decided.length);
+    for (const [instanceNumber, { entry }] of fresh) this.#orders.decided(instanceNumber, entry);
     // Build a new list, because earlier moments keep the old one. The lists share their items.
-    const added = [...decisions].slice(this.#decided.length).map(([instanceNumber, { entry, acceptors }]) => {
+    const added = fresh.map(([instanceNumber, { entry, acceptors }]) => {
       const before = this.#chain.before(instanceNumber);
       const drink = drinkOf(entry, before === undefined ? null : valueOf({ snapshot: before }));
       return { instanceNumber, text: describeEntry(entry), drink, lease: leaseIn(entry), majority: acceptors };

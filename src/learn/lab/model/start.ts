@@ -13,7 +13,7 @@ import {
 } from "../../../mod.ts";
 import type { AcceptorState } from "../../../paxos/instance/acceptor.ts";
 import type { PaxosInstance } from "../../../paxos/instance/instance.ts";
-import type { Entry } from "../../../store/entry.ts";
+import type { Entry, EntryDraft } from "../../../store/entry.ts";
 import { findBug } from "../../../sim/bugs/index.ts";
 import type { NodeClass } from "../../../sim/world/host.ts";
 import type { Schedule } from "../../../sim/shrink/schedule.ts";
@@ -84,8 +84,8 @@ export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: fal
 export const CHAIN_START: Start = { ...DEFAULT_START, firstNumber: 7 };
 
 const NAMES = ["A", "B", "C", "D", "E", "F", "G"];
-/** How many clients can wait at the same time. */
-const CLIENTS = 8;
+/** How many clients can wait at the same time. A further value displaces the first client's. */
+const CLIENTS = 100;
 
 /** Returns the nodes for the simulator. They have already admitted each other. */
 export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
@@ -124,17 +124,20 @@ export function subjectOf(start: Classes): Subject {
 }
 
 /**
- * Makes a master renew its lease in an instance, as the lessons and the diagram show it. An idle server extends its
- * lease by a poll instead, but only if the entry would have no other field.
+ * Turns off two optimizations of a server, so that the nodes do what the lessons teach and the page can draw.
+ *
+ * - An instance chooses one value. A server proposes all waiting values together, of which a card would show the last.
+ * - A master renews its lease in an instance. An idle server extends it by a poll, unless the entry has another field.
  */
-export function renewingInChain(subject: Subject): Subject {
-  class RenewsInChain extends (subject.nodeClass as Base) {
-    override nextEntry(): Entry | null {
+export function asTaught(subject: Subject): Subject {
+  class AsTaught extends (subject.nodeClass as Base) {
+    override nextEntry(): EntryDraft | null {
       const entry = super.nextEntry();
-      return entry?.lease === undefined ? entry : { updates: [], ...entry };
+      if (entry?.updates === undefined && entry?.lease === undefined) return entry;
+      return { ...entry, updates: entry.updates?.slice(0, 1) ?? [] };
     }
   }
-  return { ...subject, nodeClass: RenewsInChain };
+  return { ...subject, nodeClass: AsTaught };
 }
 
 function countingFrom(firstNumber: number, Base: Base): NodeClass {

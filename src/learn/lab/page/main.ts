@@ -7,7 +7,7 @@ import { CHALLENGES } from "../lessons/challenges.ts";
 import { LESSONS } from "../lessons/index.ts";
 import { h } from "../../../server/ui/dom.ts";
 import { HomeView } from "./views/home_view.ts";
-import { keepFocus } from "./keys.ts";
+import { ignoreRepeats, keepFocus } from "./keys.ts";
 import { LessonView } from "./views/lesson_view.ts";
 import { LiveView } from "./views/live_view.ts";
 import { PlayView } from "./views/play_view.ts";
@@ -27,10 +27,11 @@ async function viewFor(hash: string): Promise<View> {
   const [, kind, text = ""] = /^#(play|run|moves)=(.*)$/.exec(hash) ?? [];
   if (kind !== undefined) return await viewForSharedLink(kind, text);
   const [, place, name] = /^#(lesson|puzzle)-([\w-]+)$/.exec(hash) ?? [];
-  const number = PUZZLE_NAMES.indexOf(name!) + 1;
-  const lesson = LESSONS.find(({ id }) => id === name);
+  const names = place === "lesson" ? LESSONS.map(({ id }) => id) : PUZZLE_NAMES;
+  const number = names.indexOf(name!) + 1 || Number(name);
+  const lesson = LESSONS[number - 1];
   const challenge = CHALLENGES[number - PUZZLES.length - 1];
-  if (place === "lesson" && lesson) return new LessonView(lesson, "lesson", LESSONS.indexOf(lesson) + 1);
+  if (place === "lesson" && lesson) return new LessonView(lesson, "lesson", number);
   if (place === "puzzle" && challenge) return new LessonView(challenge, "puzzle", number);
   if (place === "puzzle" && PUZZLES[number - 1]) return new PuzzleView(number);
   return new HomeView();
@@ -70,5 +71,6 @@ async function show(): Promise<void> {
 }
 
 keepFocus();
+ignoreRepeats();
 addEventListener("hashchange", () => void show());
 void show();

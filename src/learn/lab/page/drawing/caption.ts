@@ -24,6 +24,7 @@ export class Caption {
   #text = h("div", { class: "text", "aria-live": "polite" });
   #buttons = h("div", { class: "buttons" });
   #foot = h("div", { class: "foot" });
+  #choices: readonly Choice[] = [];
 
   /** `label` is the accessible name of the section. */
   constructor(label: string) {
@@ -38,8 +39,11 @@ export class Caption {
   say(text: readonly Child[], choices: readonly Choice[], ...foot: readonly Child[]): void {
     replace(this.#text, text.filter((child) => child != null && child !== false));
     this.#text.scrollTop = 0;
-    const buttons = choices.map(({ label, act, isMain }) => button(label, act, { class: isMain ? "main" : null }));
-    fill(this.#buttons, ...buttons);
+    this.#choices = choices;
+    const buttons = choices.map(({ label, isMain }, index) =>
+      button(label, () => this.#choices[index]!.act(), { class: isMain ? "main" : null })
+    );
+    replace(this.#buttons, buttons);
     fill(this.#foot, ...foot);
     this.element.classList.remove("busy");
   }
@@ -74,7 +78,10 @@ export class Caption {
   }
 }
 
-/** Changes only what differs, because screen readers announce everything that is new. */
+/**
+ * Changes only what differs. Screen readers announce everything that is new, and a click is lost if its button is
+ * replaced between press and release.
+ */
 function replace(element: HTMLElement, children: readonly (Node | string)[]): void {
   const before = [...element.childNodes];
   children.forEach((child, index) => {

@@ -5,7 +5,7 @@ import { colourOf, isSeen, keyOf, labelOf, seenFlights, type Visibility } from "
 import { majoritiesSinceElection } from "../../model/votes.ts";
 import { Card } from "./card.ts";
 import { colourOfValue } from "./colours.ts";
-import { fill, h, put, s } from "../../../../server/ui/dom.ts";
+import { button, fill, h, put, s } from "../../../../server/ui/dom.ts";
 import {
   type Box,
   type Layout,
@@ -49,6 +49,8 @@ export class Stage {
   #unequal = h("div", { class: "unequal", role: "img", "aria-label": "They disagree" }, "≠");
   #cards = new Map<string, Card>();
   #messages = new Map<number, HTMLElement>();
+  /** The keyboard's way to the wires. The lines cannot keep the focus, because each moment replaces them. */
+  #wireButtons = new Map<string, HTMLElement>();
   #places = new Map<string, Point>();
   #moment: Moment | null = null;
   #visibility: Visibility | null = null;
@@ -183,14 +185,23 @@ export class Stage {
   #setUp(names: readonly string[]): void {
     this.#cards = new Map(names.map((name) => [name, new Card(name, this.taps.node)]));
     this.#messages.clear();
+    const { wire: tap } = this.taps;
+    const wireButton = (a: string, b: string) => button(`Wire ${a}–${b}`, () => tap!(a, b), { class: "wire-button" });
+    this.#wireButtons = new Map(tap && pairsOf(names).map(([a, b]) => [`${a}>${b}`, wireButton(a, b)]));
     const cards = [...this.#cards.values()].map(({ element }) => element);
-    fill(this.element, this.#svg, this.#bands.labels, ...cards, this.#unequal, this.#cuts);
+    fill(
+      this.element,
+      this.#svg,
+      this.#bands.labels,
+      ...cards,
+      ...this.#wireButtons.values(),
+      this.#unequal,
+      this.#cuts,
+    );
   }
 
   #drawWires(moment: Moment): void {
-    const names = [...this.#places.keys()];
-    const wires = names.flatMap((a, index) => names.slice(index + 1).flatMap((b) => this.#wire(a, b, moment)));
-    fill(this.#wires, ...wires);
+    fill(this.#wires, ...pairsOf([...this.#places.keys()]).flatMap(([a, b]) => this.#wire(a, b, moment)));
     fill(this.#cuts, describeCuts(moment.cuts));
   }
 
@@ -208,6 +219,7 @@ export class Stage {
     const line = s("line", { class: isCut ? "wire cut" : "wire", ...ends, "stroke-dasharray": gap });
     const drawn = isCut ? [line, s("text", { class: "cut-mark", ...middleOf([from, to]) }, mark)] : [line];
     if (this.taps.wire === undefined) return drawn;
+    put(this.#wireButtons.get(`${a}>${b}`)!, middleOf([from, to]));
     return [...drawn, s("line", { class: "wire-hit", ...ends, onclick: () => this.taps.wire!(a, b) })];
   }
 
@@ -284,6 +296,10 @@ export class Stage {
       message.classList.toggle("ring", ring.includes(message.dataset.ring!));
     }
   }
+}
+
+function pairsOf(names: readonly string[]): (readonly [string, string])[] {
+  return names.flatMap((a, index) => names.slice(index + 1).map((b) => [a, b] as const));
 }
 
 /** Returns whether anything changes visibly at this moment. The playback does not pause for other moments. */

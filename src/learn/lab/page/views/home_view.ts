@@ -3,7 +3,7 @@ import { h } from "../../../../server/ui/dom.ts";
 import { HomeCluster } from "./home_cluster.ts";
 import { attachment } from "./live_view.ts";
 import { lessonHash, pathList, puzzleHash } from "../places.ts";
-import { finished, recall } from "../progress.ts";
+import { finished, recall, unfinishedLesson } from "../progress.ts";
 import type { View } from "./view.ts";
 
 export class HomeView implements View {
@@ -12,14 +12,10 @@ export class HomeView implements View {
   #cluster = new HomeCluster();
 
   constructor() {
-    const last = Number(recall("lesson"));
-    const [number, label, text] = LESSONS[last - 1]
-      ? [last, `Continue: lesson ${last}`, LESSONS[last - 1]!.title]
-      : [1, "Start the lessons", "No background needed."];
     const entries = h(
       "nav",
       { class: "entries", "aria-label": "Start" },
-      entry(lessonHash(number), label, text, "main"),
+      mainEntry(),
       entry(puzzleHash(1), "Break Paxos", "One rule is off. Make nodes disagree."),
       entry("#play", "Free play", "Crash, cut and rewind your own cluster."),
     );
@@ -49,6 +45,16 @@ export class HomeView implements View {
   leave(): void {
     this.#cluster.leave();
   }
+}
+
+/** Returns the link to the lesson that the student has left, or else to the next one that is not finished. */
+function mainEntry(): HTMLElement {
+  const last = Number(recall("lesson"));
+  if (!LESSONS[last - 1]) return entry(lessonHash(1), "Start the lessons", "No background needed.", "main");
+  const open = LESSONS.map((_, index) => index + 1).filter((number) => !finished("lesson").has(number));
+  const next = unfinishedLesson() ?? open.find((number) => number >= last) ?? open[0];
+  if (next === undefined) return entry("#hold", "Continue: the final quiz", "You have finished all lessons.", "main");
+  return entry(lessonHash(next), `Continue: lesson ${next}`, LESSONS[next - 1]!.title, "main");
 }
 
 function entry(href: string, title: string, text: string, style: string | null = null): HTMLElement {

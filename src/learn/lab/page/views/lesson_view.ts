@@ -8,7 +8,7 @@ import { type Choice, feedback } from "../drawing/caption.ts";
 import { codePanel } from "./code_panel.ts";
 import { button, fill, h } from "../../../../server/ui/dom.ts";
 import { onward, PUZZLE_COUNT, puzzleIndex, toPuzzles } from "../places.ts";
-import { finish, remember } from "../progress.ts";
+import { bookmarkOf, finish, setBookmark } from "../progress.ts";
 import { StageView } from "./view.ts";
 import { Stage } from "../drawing/stage.ts";
 import type { Timeline } from "../drawing/timeline.ts";
@@ -32,8 +32,9 @@ export class LessonView extends StageView {
     const place = isLesson ? `Lesson ${number} of ${LESSONS.length}` : `Puzzle ${number} of ${PUZZLE_COUNT}`;
     const isManual = lesson.steps.some(({ exercise, start }) => exercise && start?.byHand);
     super(place, lesson.title, "Lesson", isManual ? { flight: (flight) => void this.#deliver(flight) } : {});
-    if (isLesson) remember("lesson", String(number));
     this.#progress = new LessonProgress(lesson);
+    const bookmark = isLesson ? bookmarkOf(number) : null;
+    if (bookmark !== null) this.#progress.resume(bookmark);
     this.stage.marksDisagreement = !isLesson;
     this.title = `${place}: ${lesson.title}`;
     this.caption.addAside(this.#earlier);
@@ -42,14 +43,18 @@ export class LessonView extends StageView {
     this.#timeline = this.addTimeline();
     if (lesson.hasDiagram) this.player.pace = 1.4;
     if (isLesson) this.element.append(codePanel(lesson.id, this.stage, () => this.#progress.run.start));
-    this.listenToKeys(() => this.#progress.step > 0 && this.#return(this.#progress.step - 1));
     void this.#play();
+  }
+
+  protected override back(): void {
+    if (this.#progress.step > 0) this.#return(this.#progress.step - 1);
   }
 
   /** Plays the events since the last action. The caption appears first if it announces them. */
   async #play(): Promise<void> {
     const { run, playedFrom, visibility, current, scene, answer } = this.#progress;
     const moments = run.moments.slice(playedFrom);
+    this.#saveProgress();
     this.#showSetting();
     this.stage.show(moments[0]!, visibility, { covers: scene.covers ?? [] });
     if (moments.length > 1) {
@@ -58,6 +63,12 @@ export class LessonView extends StageView {
       this.caption.wait(() => this.player.skip(), isAnnounced);
     }
     if (await this.player.play(moments, visibility)) this.#updateCaption();
+  }
+
+  #saveProgress(): void {
+    const isLesson = this.kind === "lesson";
+    if (isLesson) setBookmark(this.number, this.#progress);
+    if (this.#progress.isAtEnd && (isLesson || !this.#hasGivenUp)) finish(this.kind, this.number);
   }
 
   /** Shows which parts the nodes have, and the runs to compare. */
@@ -87,7 +98,6 @@ export class LessonView extends StageView {
     if (progress.isReady || progress.answer !== null) {
       const next = { label: "Continue", act: () => this.#next(), isMain: true };
       choices.push(...isLast ? [...toPuzzles(progress.lesson), onward(this.kind, this.number)] : [next]);
-      if (isLast && !(this.#hasGivenUp && this.kind === "puzzle")) finish(this.kind, this.number);
     }
     this.#say(choices);
     this.caption.reveal();
@@ -115,7 +125,7 @@ export class LessonView extends StageView {
         exercise !== undefined && (this.#hasHint || outcome === "lost") && paragraph(exercise.hint, "reply"),
       ],
       choices,
-      step > 0 && quiet("Back", () => this.#return(step - 1)),
+      step > 0 && quiet("Back", () => this.back()),
       ...help,
       this.kind === "puzzle"
         ? puzzleIndex(this.number)
@@ -135,6 +145,8 @@ export class LessonView extends StageView {
 
   #return(step: number): void {
     this.#progress.return(step);
+    // A new attempt at the exercise counts, also after "Show me".
+    if (this.#progress.current.exercise !== undefined) this.#hasGivenUp = false;
     void this.#play();
   }
 

@@ -14,7 +14,6 @@ interface FreePlay {
   change(start: Start): void;
   open(run: Run, index: number): void;
   showAll(isOn: boolean): void;
-  notice(text: string): void;
 }
 
 /** The rarer functions of free play. */
@@ -26,6 +25,7 @@ export class MorePanel {
     { onchange: () => this.#resize() },
     ...[2, 3, 4, 5, 6, 7].map((count) => h("option", {}, String(count))),
   );
+  #status = h("p", { role: "status" });
 
   constructor(readonly view: FreePlay) {
     const file = h("input", { type: "file", accept: ".jsonl", onchange: () => void this.#open(file) });
@@ -42,6 +42,7 @@ export class MorePanel {
         h("label", {}, all, "Show every message"),
         button("Copy a link to this run", () => void this.#share()),
         h("label", {}, "Open a trace of paxos sim or paxos check", file),
+        this.#status,
       ),
     );
   }
@@ -66,10 +67,16 @@ export class MorePanel {
     this.view.change({ ...start, byHand: false, nodes: Number(this.#nodes.value) });
   }
 
+  /** Answers in the panel, because the caption is usually scrolled out of the window. */
+  #report(text: string): void {
+    this.#status.textContent = text;
+    this.#status.scrollIntoView({ block: "nearest" });
+  }
+
   async #share(): Promise<void> {
     const { run, index } = this.view.playback;
     history.replaceState(null, "", `#play=${await encodeRun(run, index)}`);
-    this.view.notice(await copy(location.href));
+    this.#report(await copy(location.href));
   }
 
   async #open(file: HTMLInputElement): Promise<void> {
@@ -77,9 +84,10 @@ export class MorePanel {
     if (chosen === undefined) return;
     try {
       this.view.open(openTrace(await chosen.text()), 0);
+      this.#status.textContent = "";
       scrollTo(0, 0);
     } catch (error) {
-      this.view.notice(`${chosen.name} cannot be shown: ${error instanceof Error ? error.message : error}.`);
+      this.#report(`${chosen.name} cannot be shown: ${error instanceof Error ? error.message : error}.`);
     }
   }
 }

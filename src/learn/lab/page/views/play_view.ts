@@ -7,6 +7,7 @@ import { type Start, STRATEGIES, type Strategy } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import type { Visibility } from "../../model/visibility.ts";
 import { ruleOf } from "../../rules.ts";
+import { orderList } from "../drawing/order_list.ts";
 import { Playback } from "../playback.ts";
 import type { Player } from "../player.ts";
 import { MorePanel } from "./more_panel.ts";
@@ -48,6 +49,7 @@ export class PlayView extends StageView {
   #captionKey = "";
   #drink = h("input", { "aria-label": "A drink", value: DRINKS[0]!, maxlength: 12, size: 8 });
   #submit = button("Tell A", () => this.#submitValue(), { class: "main", type: "submit" });
+  #order = h("form", { class: "tell", onsubmit: (event: Event) => event.preventDefault() }, this.#submit, this.#drink);
   #pause = button("Pause", () => this.#togglePlayback());
   #slider = h("input", {
     type: "range",
@@ -69,13 +71,12 @@ export class PlayView extends StageView {
     this.visibility = { ...this.visibility, disks: run.start.slowDisks };
     this.playback = new Playback(run, this.player, this.visibility, () => this.render());
     this.player.shown = (moment) => this.#updateCaption(moment);
-    const onsubmit = (event: Event) => event.preventDefault();
-    const order = h("form", { class: "tell", onsubmit }, this.#submit, this.#drink);
     const back = button("‹ Back", () => this.goTo(this.playback.index - 1), { "aria-label": "One step back" });
     const forward = button("Step ›", () => this.#step(), { "aria-label": "One step forward" });
     const time = h("div", { class: "time" }, this.#pause, back, forward, this.#slider);
-    this.side.append(h("div", { class: "bar" }, order, speedControl(this.player), time));
+    this.side.append(h("div", { class: "bar" }, this.#order, speedControl(this.player), time));
     this.element.classList.add("play");
+    this.caption.addAside(orderList(this.stage));
     this.caption.element.after(this.#switches.element);
     this.addTimeline((index) => this.goTo(index)).countsFrom = 0;
     this.element.append(this.#more.element);
@@ -94,6 +95,8 @@ export class PlayView extends StageView {
     const selection = this.#selection;
     this.stage.selected = selection.kind === "node" ? selection.name : null;
     this.#submit.textContent = `Tell ${this.stage.selected ?? "A"}`;
+    // A trace of `paxos check` has no clients that could send a value.
+    this.#order.hidden = run.world.clients.length === 0;
     if (!isPlaying || run.isIdle) this.stage.show(moment, visibility);
     set(this.#slider, { max: run.last.index });
     this.#slider.value = String(index);
@@ -148,10 +151,12 @@ export class PlayView extends StageView {
   change(start: Start): void {
     const { run, index } = this.playback;
     const other = repeatWith(run, index, start);
-    this.open(other, other.last.index);
     const isRepeated = other.last.index > 0;
-    if (isRepeated) this.notice("New nodes have repeated the run so far, where they could.");
-    else this.notice("This is a new cluster, which began with an empty chain.");
+    const losesWork = !isRepeated && run.events.some(({ isAutomatic }) => !isAutomatic);
+    if (losesWork && !confirm("This change needs a new cluster. Discard the run so far?")) return this.render();
+    this.open(other, other.last.index);
+    if (isRepeated) this.#notify("New nodes have repeated the run so far, where they could.");
+    else this.#notify("This is a new cluster, which began with an empty chain.");
     if (!start.byHand) this.play();
   }
 
@@ -183,7 +188,7 @@ export class PlayView extends StageView {
   }
 
   /** Shows a message once. */
-  notice(text: string): void {
+  #notify(text: string): void {
     this.#notice = text;
     this.render();
   }
@@ -196,7 +201,7 @@ export class PlayView extends StageView {
 
   async #step(): Promise<void> {
     this.playback.stop();
-    if (!await this.playback.stepSeen()) this.notice("Nothing more happens until you do something.");
+    if (!await this.playback.stepSeen()) this.#notify("Nothing more happens until you do something.");
     else this.render();
   }
 

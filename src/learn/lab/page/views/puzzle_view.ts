@@ -70,7 +70,7 @@ export class PuzzleView extends StageView {
     if (await this.player.play(this.#board.play(code), BOARD_VISIBILITY)) this.#update();
   }
 
-  #undo(): void {
+  protected override back(): void {
     this.player.cancel();
     this.#board.undo();
     this.#update();
@@ -99,7 +99,8 @@ export class PuzzleView extends StageView {
         hint !== null && h("p", { class: "reply" }, hint),
         ...this.#status(),
       ],
-      this.#acts,
+      // On a phone, these buttons are fixed in the window, and the footer is usually behind them.
+      [...this.#acts, ...this.#board.moves.length > 0 ? [{ label: "Undo", act: () => this.back() }] : []],
       ...this.#footerButtons(),
     );
   }
@@ -107,7 +108,6 @@ export class PuzzleView extends StageView {
   #footerButtons(): Child[] {
     const { distances } = this.#board;
     return [
-      this.#board.moves.length > 0 && button("Undo", () => this.#undo(), { class: "quiet" }),
       this.#hints < 3 && distances.isComplete && button("Hint", () => this.#showHint(), { class: "quiet" }),
       this.#hints >= 3 && button("Watch the attack", () => void this.#giveUp(), { class: "quiet" }),
       puzzleIndex(this.#number),

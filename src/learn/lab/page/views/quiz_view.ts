@@ -15,7 +15,6 @@ export class QuizView extends StageView {
   constructor() {
     super("", "Hold the line", "Question");
     this.addTimeline();
-    this.listenToKeys();
     this.#ask();
   }
 

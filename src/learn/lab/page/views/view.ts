@@ -23,7 +23,11 @@ export abstract class StageView implements View {
   /** The column of the stage. */
   protected readonly side: HTMLElement;
   protected hasLeft = false;
-  #ignoreKeys = () => {};
+  #ignoreKeys = listen({
+    onward: () => this.caption.pressMain(),
+    back: () => this.back(),
+    choose: (number) => this.caption.press(number),
+  });
 
   /**
    * `place`, such as "Lesson 1 of 13", precedes the title in the heading. `label` is the accessible name of the
@@ -42,7 +46,7 @@ export abstract class StageView implements View {
   leave(): void {
     this.hasLeft = true;
     this.#ignoreKeys();
-    this.player.skip();
+    this.player.cancel();
   }
 
   /**
@@ -57,11 +61,8 @@ export abstract class StageView implements View {
     return timeline;
   }
 
-  /** Lets the keys press the buttons of the caption. */
-  protected listenToKeys(back: () => void = () => {}): void {
-    const { caption } = this;
-    this.#ignoreKeys = listen({ onward: () => caption.pressMain(), back, choose: (number) => caption.press(number) });
-  }
+  /** Handles the left arrow. The other keys press the buttons of the caption. */
+  protected back(): void {}
 }
 
 /** Adds a button after the heading. While it is pressed, the style sheet for phones puts the diagram first. */
