@@ -30,6 +30,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "migration": ["tests/bench/migration.ts", "The time of a conversion and an index fill, and commands meanwhile"],
     "runtimes": ["tests/bench/runtimes.ts", "A state machine's transfers on embedded nodes, under Node.js and Deno"],
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
+    "limits": ["tests/bench/limits/run.ts", "CPU time and memory at a tenth of each limit, at it, and at ten times"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],
     "connections": ["tests/bench/connections.ts", "A node's memory for each HTTP connection with a long poll"],
     "distance": ["tests/bench/distance.ts", "Latency when the nodes are apart, beside etcd or a release (needs root)"],
