@@ -28,7 +28,7 @@ export default machine({
       const login = logins.get("db")!;
       const password = login.password as never;
       if (what === "key") logins.set(login as never, login);
-      if (what === "size") logins.set(password, { password: "x".repeat(2_100_000) });
+      if (what === "size") logins.set(password, { password: "é".repeat(1_100_000) });
       if (what === "limit") logins.scan({ limit: password });
       if (what === "reverse") logins.scan({ reverse: password });
       if (what === "option") logins.scan({ [login.password]: 1 });

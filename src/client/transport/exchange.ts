@@ -173,7 +173,7 @@ export class Pending {
   isConnecting: boolean | undefined;
   /** Whether an open HTTP request carries it. */
   isPosted = false;
-  /** Whether the answer of this query, together with the other awaited ones, may overflow the UDP socket's buffer. */
+  /** Whether the answer of this read, together with the other awaited ones, may overflow the UDP socket's buffer. */
   mayOverflow = false;
   /** Whether the other copies of this large write have stopped waiting for it. */
   isStalled = false;

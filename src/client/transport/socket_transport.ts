@@ -42,8 +42,8 @@ export class SocketTransport implements Transport {
   readonly #connections: Connections;
   readonly #monitor: ConnectionMonitor;
   readonly #secrets: SecretMonitor | null;
-  /** The length of each query's last answer. */
-  readonly #answerUnits = new Map<string, number>();
+  /** The length of the last answer to each kind of read. */
+  readonly #answerUnits = new Map<string | undefined, number>();
 
   /** Starts receiving on the socket, which `close` closes. */
   constructor(
@@ -65,10 +65,8 @@ export class SocketTransport implements Transport {
 
   send(pending: Pending): void {
     const { node, query } = pending;
-    if (query !== undefined) {
-      this.exchange.pingBeforeNewQuery(pending);
-      pending.mayOverflow = (this.#answerUnits.get(query) ?? 0) * this.exchange.pending.size > BUFFER_UNITS;
-    }
+    if (query !== undefined) this.exchange.pingBeforeNewQuery(pending);
+    pending.mayOverflow = (this.#answerUnits.get(kindOfRead(pending)) ?? 0) * this.exchange.pending.size > BUFFER_UNITS;
     const connection = this.#connections.to(node);
     if (connection !== null) this.#monitor.checkBeforeSending(pending, connection);
     let route = this.#routes.get(node);
@@ -122,7 +120,7 @@ export class SocketTransport implements Transport {
       else this.#sendDatagram(addresses, bytes, batch);
     }
     if (large.length > 0) this.#bypassIfStuck(route, addresses, large, batch);
-    // TCP may be blocked, so the query that opens the connection also goes by datagram.
+    // TCP may be blocked, so the read that opens the connection also goes by datagram.
     let needsOpener = !isConnected;
     const overTcp: Pending[] = [];
     for (const pending of batch) {
@@ -207,7 +205,7 @@ export class SocketTransport implements Transport {
     for (const response of decoded.responses) {
       const pending = this.exchange.pending.get(response.requestId.replace(TCP_ID_SUFFIX, ""));
       if (pending === undefined || (opened?.sender ?? pending.node) !== pending.node) continue;
-      const { node, query } = pending;
+      const { node } = pending;
       this.#monitor.refusals.delete(node);
       if (!pending.accepts(response)) {
         // Forget the connection to the other cluster, because the right cluster's node may be at another address.
@@ -220,10 +218,11 @@ export class SocketTransport implements Transport {
       } else {
         // An update's large result must not make TCP preferred: later updates would go both ways, and fetch it twice.
         if (response.result !== "proposed" || !pending.onNoTcp) this.learnRoute(pending, from, isConnected, isLarge);
-        if (query !== undefined && response.result === "value") {
+        const kind = kindOfRead(pending);
+        if (kind !== undefined && (response.result === "value" || response.result === "listed")) {
           if (this.#answerUnits.size > MAX_QUERY_NAMES) this.#answerUnits.clear();
-          this.#answerUnits.set(query, response.answers ? bytes.length : response.value?.length ?? 0);
-          // Otherwise each further query might wait for a dead connection first.
+          this.#answerUnits.set(kind, bytes.length / decoded.responses.length);
+          // Otherwise each further read might wait for a dead connection first.
           if (!isConnected && pending.isOnConnection) this.#monitor.closeIfDead(node, pending.connection);
         }
         pending.finish(response);
@@ -254,6 +253,11 @@ export class SocketTransport implements Transport {
       if (isLarge || (query !== undefined && connection !== null)) route.prefersTcp = false;
     }
   }
+}
+
+/** Reads of one kind have answers of similar length. Returns `undefined` for any other request. */
+function kindOfRead({ query, isLongPoll, request: { operation } }: Pending): string | undefined {
+  return query ?? (!isLongPoll && (operation === "get" || operation === "list") ? `.${operation}` : undefined);
 }
 
 /** Live queries wait on the connection, so their check must fail if only datagrams pass. */

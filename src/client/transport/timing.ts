@@ -3,7 +3,6 @@ import { Call, isQuery } from "../../machine/run/call.ts";
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import { jsonBytes, MAX_UNIT_BYTES } from "../../store/limits.ts";
 import { DEFAULT_TIMEOUT_MS } from "../api/options.ts";
-import type { Question } from "./exchange.ts";
 
 /**
  * Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has
@@ -55,7 +54,9 @@ export function isLongPoll(
 }
 
 /** Returns the name of the query that a request runs, if any. */
-export function queryNameOf(request: Question): string | undefined {
+export function queryNameOf(
+  request: Pick<ClientRequest, "operation"> & { key?: string; batch?: unknown },
+): string | undefined {
   if (request.operation !== "get") return undefined;
   if (request.batch !== undefined) return ".batch";
   return isQuery(request.key ?? "") ? new Call("query", request.key!).name : undefined;

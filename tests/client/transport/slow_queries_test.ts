@@ -54,12 +54,8 @@ siteTest("a query whose answer needs TCP runs twice the first time, and once aft
   assertEquals(site.runs.length, 6);
 });
 
-siteTest("answers that would overflow the socket's buffer together come over TCP", async (site, ask) => {
-  // Calls for a named node are not batched.
-  const pages = (count: number) =>
-    Promise.all(Array.from({ length: count }, () => ask("page", { length: 5000 }, { node: "A" })));
-  for (const count of [1, 20]) await pages(count);
-  await site.sleep(100);
+/** Returns a function that tells how many answers have come by datagram since. */
+function countDatagrams(site: QuerySite): () => number {
   const { learnRoute } = SocketTransport.prototype;
   let datagrams = 0;
   site.scheduler.replace(SocketTransport.prototype, {
@@ -68,10 +64,33 @@ siteTest("answers that would overflow the socket's buffer together come over TCP
       learnRoute.call(this, pending, from, isConnected, isLarge);
     },
   });
+  return () => datagrams;
+}
+
+siteTest("answers that would overflow the socket's buffer together come over TCP", async (site, ask) => {
+  // Calls for a named node are not batched.
+  const pages = (count: number) =>
+    Promise.all(Array.from({ length: count }, () => ask("page", { length: 5000 }, { node: "A" })));
+  for (const count of [1, 20]) await pages(count);
+  await site.sleep(100);
+  const datagrams = countDatagrams(site);
   site.runs = [];
   await pages(64);
-  assertEquals(datagrams, 12);
+  assertEquals(datagrams(), 12);
   assertEquals(site.runs.length, 64);
+});
+
+siteTest("values that would overflow the socket's buffer together come over TCP too", async (site) => {
+  using client = await site.client();
+  await client.kv.put("k", "x".repeat(5000));
+  const datagrams = countDatagrams(site);
+  for (const get of [() => client.kv.get("k"), () => client.get({ key: "k" })]) {
+    for (const length of [1, 20]) await Promise.all(Array.from({ length }, get));
+    await site.sleep(100);
+    const before = datagrams();
+    await Promise.all(Array.from({ length: 64 }, get));
+    assertEquals(datagrams() - before, 12);
+  }
 });
 
 siteTest("a stuck TCP connection delays only one query", async (site, ask) => {
