@@ -1,11 +1,10 @@
 import { disagreement } from "../../model/actions.ts";
-import { describeCuts, oneWayCut } from "../../model/explanations.ts";
 import type { Flight, Moment } from "../../model/moment.ts";
 import { colourOf, isSeen, keyOf, labelOf, seenFlights, type Visibility } from "../../model/visibility.ts";
 import { majoritiesSinceElection } from "../../model/votes.ts";
 import { Card } from "./card.ts";
 import { colourOfValue } from "./colours.ts";
-import { button, fill, h, put, s } from "../../../../server/ui/dom.ts";
+import { fill, h, put, s } from "../../../../server/ui/dom.ts";
 import {
   type Box,
   type Layout,
@@ -19,6 +18,7 @@ import {
   type Wire,
 } from "./geometry.ts";
 import { Bands } from "./bands.ts";
+import { Wires } from "./wires.ts";
 
 /** Click handlers. Elements without a handler are not rendered as buttons. */
 export interface ClickHandlers {
@@ -43,14 +43,11 @@ export class Stage {
   /** Whether to show a disagreement immediately, and not only when the caption mentions it. */
   marksDisagreement = true;
   #svg = s("svg", { "aria-hidden": "true" });
-  #wires = s("g");
-  #cuts = h("p", { class: "unseen" });
+  #wires: Wires;
   #bands = new Bands();
   #unequal = h("div", { class: "unequal", role: "img", "aria-label": "They disagree" }, "≠");
   #cards = new Map<string, Card>();
   #messages = new Map<number, HTMLElement>();
-  /** The keyboard's way to the wires. The lines cannot keep the focus, because each moment replaces them. */
-  #wireButtons = new Map<string, HTMLElement>();
   #places = new Map<string, Point>();
   #moment: Moment | null = null;
   #visibility: Visibility | null = null;
@@ -60,7 +57,8 @@ export class Stage {
   #watchers: (() => void)[] = [];
 
   constructor(readonly taps: ClickHandlers = {}, readonly layout: Layout = "ring") {
-    this.#svg.append(this.#bands.lines, this.#wires);
+    this.#wires = new Wires(layout, taps.wire);
+    this.#svg.append(this.#bands.lines, this.#wires.lines);
     this.element = h("div", { class: `stage${layout === "ring" ? "" : ` ${layout}`}` }, this.#svg);
     new ResizeObserver(() => this.#draw()).observe(this.element);
   }
@@ -177,7 +175,7 @@ export class Stage {
       // Hide a label that overlaps a message, because moving it aside would make it jump around.
       return box && messages.some((message) => overlap(message, box)) ? null : box;
     });
-    this.#drawWires(moment);
+    this.#wires.draw(moment, this.#places);
     this.#drawDisagreement(moment);
     this.#drawRings();
   }
@@ -185,42 +183,16 @@ export class Stage {
   #setUp(names: readonly string[]): void {
     this.#cards = new Map(names.map((name) => [name, new Card(name, this.taps.node)]));
     this.#messages.clear();
-    const { wire: tap } = this.taps;
-    const wireButton = (a: string, b: string) => button(`Wire ${a}–${b}`, () => tap!(a, b), { class: "wire-button" });
-    this.#wireButtons = new Map(tap && pairsOf(names).map(([a, b]) => [`${a}>${b}`, wireButton(a, b)]));
     const cards = [...this.#cards.values()].map(({ element }) => element);
     fill(
       this.element,
       this.#svg,
       this.#bands.labels,
       ...cards,
-      ...this.#wireButtons.values(),
+      ...this.#wires.createButtons(names),
       this.#unequal,
-      this.#cuts,
+      this.#wires.cuts,
     );
-  }
-
-  #drawWires(moment: Moment): void {
-    fill(this.#wires, ...pairsOf([...this.#places.keys()]).flatMap(([a, b]) => this.#wire(a, b, moment)));
-    fill(this.#cuts, describeCuts(moment.cuts));
-  }
-
-  #wire(a: string, b: string, moment: Moment): SVGElement[] {
-    const isCut = moment.cuts.has(`${a}>${b}`) || moment.cuts.has(`${b}>${a}`);
-    // In a row a cut link would run through the node between its ends.
-    if (isCut && this.layout === "row") return [];
-    const from = this.#places.get(a)!;
-    const to = this.#places.get(b)!;
-    const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
-    const length = Math.hypot(to.x - from.x, to.y - from.y);
-    const oneWay = oneWayCut(a, b, moment);
-    const [mark, room] = oneWay === null ? ["cut", 44] : [`${oneWay} cut`, 84];
-    const gap = isCut ? `${(length - room) / 2} ${room} ${length}` : null;
-    const line = s("line", { class: isCut ? "wire cut" : "wire", ...ends, "stroke-dasharray": gap });
-    const drawn = isCut ? [line, s("text", { class: "cut-mark", ...middleOf([from, to]) }, mark)] : [line];
-    if (this.taps.wire === undefined) return drawn;
-    put(this.#wireButtons.get(`${a}>${b}`)!, middleOf([from, to]));
-    return [...drawn, s("line", { class: "wire-hit", ...ends, onclick: () => this.taps.wire!(a, b) })];
   }
 
   /** Returns the space that the messages take. */
@@ -296,10 +268,6 @@ export class Stage {
       message.classList.toggle("ring", ring.includes(message.dataset.ring!));
     }
   }
-}
-
-function pairsOf(names: readonly string[]): (readonly [string, string])[] {
-  return names.flatMap((a, index) => names.slice(index + 1).map((b) => [a, b] as const));
 }
 
 /** Returns whether anything changes visibly at this moment. The playback does not pause for other moments. */
