@@ -5,7 +5,8 @@ import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { judgeProposed, nodeTimeoutMs, type Verdict } from "../transport/answers.ts";
-import { outcomeOf, proposeUpdate, refusalOfWrite } from "./writes.ts";
+import { outcomeOf } from "../transport/failover.ts";
+import { proposeUpdate, refusalOfWrite } from "./writes.ts";
 
 const MAY_BE_REMOVED = "the member may still be removed";
 

@@ -17,8 +17,8 @@ import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Turn } from "../routing/call_order.ts";
 import type { Router } from "../routing/router.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
-import { judgeClosed, judgeOpened, judgeProposed, judgeStatus, noAnswer, nodeTimeoutMs } from "../transport/answers.ts";
-import type { BestResponse } from "../transport/failover.ts";
+import { judgeClosed, judgeOpened, judgeProposed, judgeStatus, nodeTimeoutMs } from "../transport/answers.ts";
+import { type BestResponse, outcomeOf } from "../transport/failover.ts";
 import { largeBytesOf, writeTimeoutMs } from "../transport/timing.ts";
 
 const MAY_BE_CHOSEN = "the value may still be chosen";
@@ -267,19 +267,6 @@ async function masterFirst(router: Router, nodes: readonly string[], untilMs: nu
   const status = (await router.ask(nodes, BRIEF_STATUS, untilMs, judgeStatus))?.value;
   const first = status?.master ?? status?.node;
   return first !== undefined && router.nodes.has(first) ? [...new Set([first, ...nodes])] : nodes;
-}
-
-/** A refusal is final only if every contacted node has refused. `caveat` says what may still happen otherwise. */
-export function outcomeOf(
-  found: BestResponse<ProposeOutcome> | null,
-  nodes: readonly string[],
-  timeoutMs: number,
-  caveat: string,
-): ProposeOutcome {
-  if (found === null) return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${caveat}`, node: null };
-  if (found.kind !== "refusal" || found.allRefused || found.value.outcome === "chosen") return found.value;
-  const reason = `node ${found.node} refused: ${found.value.reason}; not every node answered, so ${caveat}`;
-  return { outcome: "unknown", reason, node: null };
 }
 
 /** Returns the outcome of a write that must not be sent; `null` if it may be. */

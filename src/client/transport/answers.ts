@@ -74,8 +74,7 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
  */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (wireCauseOf(response) === undefined ? "busy" : "refused");
-  const hasDetail = isRefusalCode(codeOf(response)) || wireCauseOf(response) === "invalid";
-  const details = { ...permanentCause(response), ...(hasDetail && detailOf(response)) };
+  const details = { ...permanentCause(response), ...(isRefusalCode(codeOf(response)) && detailOf(response)) };
   return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...details };
 }
 
@@ -88,7 +87,6 @@ function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknow
   if ("data" in response) return { data: tryParse(response.data!) };
   // The transport passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
-  if (wireCauseOf(response) === "invalid") return { code: "argument" };
   const code = codeOf(response);
   if ("stopsAll" in response) return { code: "unavailable", stopsAll: true };
   if (code === "out_of_order") return { code };

@@ -1,6 +1,7 @@
 // Hedged requests: tries one node after another while earlier requests stay open. The first final response wins.
 import type { ClientResponse, RedirectedResult } from "../../protocol/requests.ts";
-import { codeOf, isDenial, type Judge, type Verdict } from "./answers.ts";
+import type { ProposeOutcome } from "../api/outcomes.ts";
+import { codeOf, isDenial, type Judge, noAnswer, type Verdict } from "./answers.ts";
 import { pause } from "./call_timers.ts";
 import type { Caller, Exchange, Pending, Question } from "./exchange.ts";
 import { isLongPoll, workOf } from "./timing.ts";
@@ -236,4 +237,20 @@ export class Failover<T> implements Caller {
     const timeout = this.#upload?.explainTimeout();
     return timeout ? { ...this.judge(timeout), node: timeout.node, allRefused: false } : null;
   }
+}
+
+/**
+ * Returns the outcome of a write. A refusal is final only if every contacted node has refused. `caveat` says what may
+ * still happen otherwise.
+ */
+export function outcomeOf(
+  found: BestResponse<ProposeOutcome> | null,
+  nodes: readonly string[],
+  timeoutMs: number,
+  caveat: string,
+): ProposeOutcome {
+  if (found === null) return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${caveat}`, node: null };
+  if (found.kind !== "refusal" || found.allRefused || found.value.outcome === "chosen") return found.value;
+  const reason = `node ${found.node} refused: ${found.value.reason}; not every node answered, so ${caveat}`;
+  return { outcome: "unknown", reason, node: null };
 }
