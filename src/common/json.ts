@@ -60,6 +60,15 @@ export function isDeeperThan(text: string, levels: number): boolean {
   return false;
 }
 
+/** Returns whether the lists and objects of a text have more than about `parts` members together. */
+export function hasMoreParts(text: string, parts: number): boolean {
+  for (let at = 0, commas = 0; at < text.length; at++) {
+    if (text[at] === '"') at = endOfString(text, at);
+    else if (text[at] === "," && ++commas > parts) return true;
+  }
+  return false;
+}
+
 /** Returns the position of the closing quote, which is the first after an even number of backslashes. */
 function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {

@@ -1,4 +1,4 @@
-import { isDeeperThan, tryParse } from "../../src/common/json.ts";
+import { hasMoreParts, isDeeperThan, tryParse } from "../../src/common/json.ts";
 import { findNonJson, quoteJson, TOO_LARGE } from "../../src/common/json_check.ts";
 import { Queue } from "../../src/common/queue.ts";
 import { Random } from "../../src/machine/define/random.ts";
@@ -28,6 +28,11 @@ Deno.test("isDeeperThan finds the depth of seeded values, whatever their strings
     // A text that is cut off anywhere is no deeper.
     for (let end = 0; end < Math.min(text.length, 30); end++) assert(!isDeeperThan(text.slice(0, end), depth));
   }
+});
+
+Deno.test("hasMoreParts counts the members of lists and objects, and not the commas in strings", () => {
+  const text = JSON.stringify({ a: [1, 2, {}], "b,": '",,,\\', c: null });
+  assertEquals([hasMoreParts(text, 3), hasMoreParts(text, 4)], [true, false]);
 });
 
 Deno.test("tryParse refuses a long text that is very deep, but not one that is wide", () => {

@@ -4,7 +4,7 @@ import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validat
 import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
 import { jsonElements } from "../http/slices.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
-import { keyError } from "../../store/limits.ts";
+import { keyError, MAX_KEY_UNITS } from "../../store/limits.ts";
 import { folderOf, MAX_PARTS } from "../../store/rows/listing.ts";
 import { deleteAtomically } from "../../client/kv/prefix_deletion.ts";
 import type { Step } from "../../store/steps.ts";
@@ -61,7 +61,8 @@ export const keyRoute: Route = (access, request, { pathname, searchParams: query
 function keyOf(pathname: string, prefix: boolean): string | RequestError {
   const key = decodeKey(pathname.slice(ROUTE.length));
   if (key === null) return new RequestError("the key is not percent-encoded UTF-8");
-  const invalid = prefix ? null : key === "" ? "Missing key name" : keyError(key);
+  const isValidPrefix = prefix && key.length <= MAX_KEY_UNITS;
+  const invalid = isValidPrefix ? null : key === "" ? "Missing key name" : keyError(key);
   return invalid === null ? key : new RequestError(invalid);
 }
 

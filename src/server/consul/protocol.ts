@@ -17,6 +17,7 @@ import {
 import { steps as stepsShape } from "../../protocol/wire/store_shapes.ts";
 import type { Access } from "../http/access/access.ts";
 import type { Step } from "../../store/steps.ts";
+import { hasMoreParts } from "../../common/json.ts";
 
 const DEFAULT_WAIT_MS = 5 * 60_000;
 const MAX_WAIT_MS = 10 * 60_000;
@@ -134,8 +135,14 @@ export function pairOf({ key, bytes, flags, lease, lockIndex = 0, createRevision
   };
 }
 
+/** Ten times as many as the longest transaction has. The reviver takes microseconds for each. */
+const MAX_BODY_PARTS = 20_000;
+
 /** Parses JSON as Go does: names in any case, and `null` as absent. Names become lower case, and flags become text. */
 export function parseBody(body: Uint8Array): unknown {
+  if (hasMoreParts(new TextDecoder().decode(body), MAX_BODY_PARTS)) {
+    throw new RequestError(`the body has more than ${MAX_BODY_PARTS} fields and elements: send fewer operations`, 413);
+  }
   return parseJson(body, (name: string, value: unknown, context?: { source?: string }) => {
     if (/^(namespace|partition)$/i.test(name)) refuseTenant(name, value);
     if (typeof value === "number" && name.toLowerCase() === "flags") return context!.source;

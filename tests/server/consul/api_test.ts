@@ -118,6 +118,8 @@ systemTest("malformed, oversized and unsupported Consul requests change nothing"
     [413, "PUT", "kv/k", "x".repeat(2_000_001)],
     [507, "PUT", "kv/k", new Uint8Array(2900).fill(255)],
     [413, "PUT", "txn", txn(...Array(129).fill(set))],
+    [413, "PUT", "session/create", `[${"0,".repeat(900_000)}0]`],
+    [400, "GET", `kv/${"k".repeat(1100)}?recurse`],
     [500, "PUT", "kv/k?dc=other"],
     [501, "PUT", "txn", [{ Service: {} }]],
     [501, "PUT", "agent/service/register"],
