@@ -429,6 +429,8 @@ export interface TimerReport {
   readonly failed: number;
   /** How many of those are actions, and how many names those have. They come first in `names`. */
   readonly failedActions?: number;
+  /** Set if one of the failed timers is the result of an action. */
+  readonly hasFailedResults?: boolean;
   readonly actionNames?: number;
   /** The number of failed timers that release 0.9 or an earlier one has dropped to save space. */
   readonly dropped: number;

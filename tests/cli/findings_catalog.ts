@@ -145,7 +145,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   },
   failed_timers: {
     meaning: "The commands of some timers have thrown an error or were refused, or actions have failed for good. " +
-      "With actions, it is a warning, which also fails `doctor` and `PaxosShortage`.",
+      "With actions or their results, it is a warning, which also fails `doctor` and `PaxosShortage`.",
     fails: ["PaxosFailedTimers"],
     next: "[List them](machines-operation.md#list-cancel-and-retry), then retry or cancel them.",
   },

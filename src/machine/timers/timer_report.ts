@@ -47,6 +47,7 @@ export function timerReport(
     ...(held > 0 && { held }),
     failed: sumOf([timers, ...actions], "failed"),
     ...(failing.length > 0 && { failedActions: sumOf(failing, "failed"), actionNames: failing.length }),
+    ...(oldest[0]?.[0].startsWith(KEPT_PREFIX) && { hasFailedResults: true }),
     dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
     names: [...new Set(names.map(shortened))].slice(0, MAX_LISTED),
     waiting: [

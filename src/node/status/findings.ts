@@ -134,7 +134,10 @@ function listed(names: readonly string[], total: number = names.length): string 
   return names.length === 0 ? "" : ` (${names.join(", ")}${total > names.length ? ", ..." : ""})`;
 }
 
-/** Failed timers are only a notice, because a machine may let them fail on purpose. A failed action is undone work. */
+/**
+ * Failed timers are only a notice, because a machine may let them fail on purpose. A failed action is undone work, and
+ * a failed result is work that the data does not show.
+ */
 function timerFindings(report: TimerReport): TimerFinding[] {
   const { failed, failedActions = 0, actionNames = 0, dropped, names, waiting, held, retrying } = report;
   const findings = waiting.map(({ name, reason }): TimerFinding => {
@@ -170,5 +173,6 @@ function timerFindings(report: TimerReport): TimerFinding[] {
   const text = failures.map(([, text]) => text).join(", and ");
   const lists = failures.map(([kind]) => `\`paxos machine ${kind} --state failed\``).join(" and ");
   const next = `see why with ${lists}, and then retry or cancel them`;
-  return [...findings, { code: "failed_timers", level: failedActions > 0 ? "warning" : "notice", text, next }];
+  const level = failedActions > 0 || report.hasFailedResults ? "warning" : "notice";
+  return [...findings, { code: "failed_timers", level, text, next }];
 }

@@ -198,6 +198,7 @@ export const clientResponse: Shape<ClientResponse> = unionOf<
       }, {
         held: whole(),
         failedActions: whole(),
+        hasFailedResults: flag,
         actionNames: whole(),
         retrying: openRecord({ count: whole(), failedAttempts: whole(), names: listOf(text()) }),
       }),

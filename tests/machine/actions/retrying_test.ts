@@ -69,3 +69,11 @@ Deno.test("records in the form of 0.9 are counted, except held and invalid ones,
   post.cluster.putRows(Object.fromEntries(records.map((text, id) => [`_machine/.timers_actions/${id}`, text])));
   assertEquals(countsOf(post), ["1 7", "1 7", "1 7"]);
 });
+
+Deno.test("an action whose result fails is a warning, because the data does not show its side effect", async () => {
+  const post = new ClusterPost();
+  post.do("setBroken", true);
+  post.finish(post.begin(), { command: ["record", "sent"] });
+  post.wait(0);
+  await assertSeen(post.cluster, "ABC ready, doctor fails: failed_timers", "1 timer has failed");
+});
