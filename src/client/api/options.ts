@@ -57,7 +57,8 @@ export const RESERVE_SHARE = 1 / 5;
 
 /** Explains why a call cannot have its `timeoutMs`; `null` if it can. A deadline that has passed makes it negative. */
 export function timeoutError(options: CallOptions): string | null {
-  const timeoutMs = callTimeoutOf(options, options.timeoutMs ?? 0);
+  const { timeoutMs: own = 0 } = options;
+  const timeoutMs = callTimeoutOf(options, own);
   if (typeof timeoutMs === "number" && timeoutMs <= MAX_TIMEOUT_MS) return null;
   return `the option timeoutMs is invalid: give a number of milliseconds up to ${MAX_TIMEOUT_MS}, which is a day`;
 }

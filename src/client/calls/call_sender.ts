@@ -63,8 +63,9 @@ export class CallSender {
     const token = atLeast === undefined || atLeast === null ? null : this.#parse(atLeast);
     if (token === undefined) return INVALID_TOKEN;
     if (token === null && isBuiltIn(name)) return readValue(this.router, text, options);
+    // A query with a token needs no quorum, and a named node may be down.
     return this.router.reads.run<Found | string>(
-      name,
+      token === null && options.node === undefined ? name : `${name} ${token !== null} ${options.node}`,
       options,
       (options) => token === null ? this.#send(name, text, options) : this.#queryWithToken(name, text, options, token),
     );

@@ -46,8 +46,9 @@ export function read<T>(
   if (reason !== null) return Promise.resolve({ outcome: "refused", reason, cause: "refused", code: "argument" });
   const send = (options: CallOptions) => readNow(router, question, judge, options, signal);
   if (router.refuses(options)) return send(options);
-  // A node takes turns between tokens and between queries, and a local read needs no quorum.
-  return router.reads.run(`${tokenIn(options)?.token} ${queryNameOf(question) ?? workOf(question)}`, options, send);
+  // A node takes turns between tokens and between queries, a local read needs no quorum, and a node may be down.
+  const kind = `${tokenIn(options)?.token} ${queryNameOf(question)} ${workOf(question)} ${options.node}`;
+  return router.reads.run(kind, options, send);
 }
 
 /** Like `read`, for a query that has its place in the window already. */

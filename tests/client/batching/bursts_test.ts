@@ -8,7 +8,7 @@ import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { Site } from "../../operator/site.ts";
 import { systemTest } from "../../permissions.ts";
 import { VirtualNetwork } from "../virtual.ts";
-import { Bank, requestSizes } from "./bank.ts";
+import { Bank, requestSizes, tokenOf } from "./bank.ts";
 import { embeddedClient } from "./embedded_client.ts";
 
 const times = <T>(length: number, call: (at: number) => Promise<T>) =>
@@ -61,6 +61,27 @@ systemTest("a burst of queries at an embedded node needs no request", () =>
     assertEquals(sizes.length, 0);
   }));
 
+systemTest(
+  "reads that need no quorum pass a flood of those that wait for one",
+  () =>
+    atSite(0, async (client, site) => {
+      const bank = client.connect(Bank);
+      const atLeast = await tokenOf(client);
+      await site.sleep(1000);
+      site.partition([site.node("B")], [site.node("C")]);
+      await site.sleep(12_000);
+      const stuck = Promise.allSettled([
+        times(1100, (at) => bank.ask("balance", `${at}`)),
+        times(1100, () => client.kv.get("k")),
+      ]);
+      const beganMs = performance.now();
+      assertEquals(sum(await times(50, () => bank.ask("balance", "a", { atLeast, node: "A" }))), 50);
+      await times(50, () => client.kv.get("k", { local: true, node: "A" }));
+      assert(performance.now() - beganMs < 1000);
+      await stuck;
+    }),
+);
+
 systemTest("a client's first commands are batched if they come in a burst", () =>
   atSite(0, async (client) => {
     const sizes = requestSizes(client);
@@ -86,14 +107,14 @@ Deno.test("a full window admits reads in order, lets another kind pass, and refu
   const window = new ReadWindow(timers);
   const ends: (() => void)[] = [];
   const stuck = () => new Promise<void>((resolve) => ends.push(resolve));
-  const open = Array.from({ length: MAX_OPEN_READS + 16 }, () => window.run("slow", {}, stuck));
-  assertEquals(await window.run("quick", {}, () => Promise.resolve(1)), 1);
+  const open = Array.from({ length: MAX_OPEN_READS }, () => window.run("slow", {}, stuck));
+  assertEquals(sum(await times(5000, () => window.run("quick", {}, () => Promise.resolve(1))) as number[]), 5000);
   const hasty = window.run("slow", { timeoutMs: 1000 }, stuck);
   const started: unknown[] = [];
   const patient = [1, 2].map((id) =>
     window.run("slow", {}, ({ timeoutMs }) => Promise.resolve(started.push([id, timeoutMs])))
   );
-  assertStringIncludes(Object(await network.run(hasty)).reason, "other reads open");
+  assertStringIncludes(Object(await network.run(hasty)).reason, "earlier reads of this kind");
   assertEquals([network.nowMs, started], [800, []]);
   ends[0]!();
   await network.run(Promise.all(patient));

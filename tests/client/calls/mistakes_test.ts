@@ -35,6 +35,7 @@ Deno.test("an invalid timeout is blamed on the option at once, even if no node a
       assertEquals([cause, /timeoutMs is invalid/.test(reason)], ["refused", true], `${timeoutMs} ${call}: ${reason}`);
     }
   }
+  await assertRejects(() => bank.ask("all", undefined, { timeoutMs: null! }), CallError, "timeoutMs is invalid");
   assertEquals(network.nowMs, 0);
 });
 
