@@ -97,6 +97,25 @@ customerTest("an expired hold is announced, and Buy asks before it buys the rest
   assertEquals(await page.locator("#lapsed").isVisible(), false);
 });
 
+customerTest("a customer whose only hold has expired starts afresh with the next seat", async (page) => {
+  await hold(page, "E1");
+  await page.waitForSelector("text=has expired");
+  assertEquals(await page.textContent("#message"), "");
+  await hold(page, "E3");
+  assertEquals(await submit(page, "#buy"), "You bought E3.");
+});
+
+customerTest("a tap on a seat does not replace the outcome of a purchase that is under way", async (page) => {
+  await hold(page, "E4");
+  const tapped = Promise.withResolvers<void>();
+  await page.route(/\/buy/, (route) => tapped.promise.then(() => route.continue()));
+  await page.click("#buy button");
+  await page.click('[aria-label="E5, free"]');
+  tapped.resolve();
+  assertEquals(await message(page), "You bought E4.");
+  assertEquals(await page.textContent("#basket"), "You hold no seats.");
+});
+
 customerTest("a double click on a seat holds it", async (page) => {
   assertEquals(await doubleClick(page, '[aria-label^="D5,"]'), "You selected D5.");
 });
