@@ -55,6 +55,14 @@ Deno.test("twenty values that wait at one node get an instance each, in their or
   assertOrdersAreTrue(run, "");
 });
 
+Deno.test("no card strikes out a chosen value when a master proposes two in a row", () => {
+  const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
+  elect(run, "A");
+  for (const drink of ["tea", "coffee"]) submit(run, "A", drink, true);
+  run.until(knows("C", "coffee"));
+  assertEquals(run.moments.flatMap(({ nodes }) => [...nodes.values()].flatMap(({ was }) => was ?? [])), []);
+});
+
 Deno.test("a value is lost with its node before any accept, and afterwards stays open until its instance is decided", () => {
   const run = new Run(FREE_PLAY);
   submit(run, "A", "tea", true);

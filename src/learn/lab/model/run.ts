@@ -189,7 +189,7 @@ export class Run {
       nodes.set(name, {
         ...view,
         ...chainAfter(last, view, flight?.message?.type === "snapshot" ? this.#decided : []),
-        was: formerDrink(last, view),
+        was: formerDrink(last, view, this.#decided),
         tally: view.tally ?? keptTally(last, view, flight),
       });
     }
@@ -229,11 +229,14 @@ export class Run {
   }
 }
 
-/** Returns the value that the node had accepted before another one. */
-function formerDrink(before: NodeView | undefined, { drink }: NodeView): string | null {
+/** Returns the value that the node had accepted before another one, unless it was chosen. */
+function formerDrink(before: NodeView | undefined, { drink }: NodeView, decided: Moment["decided"]): string | null {
   const last = before?.drink ?? null;
   if (last === null || last.value === drink?.value) return before?.was === drink?.value ? null : before?.was ?? null;
-  return last.chosenBy === null ? last.value : null;
+  // A follower can learn its value and accept the next one in one step.
+  const isChosen = last.chosenBy !== null ||
+    decided.some(({ instanceNumber, drink }) => instanceNumber === before!.instanceNumber && drink === last.value);
+  return isChosen ? null : last.value;
 }
 
 /** After a decision, the proposer still shows its votes until the next proposal. */
