@@ -44,6 +44,14 @@ systemTest("an embedded node serves its page and reads, refuses writes, and free
   await (await runNode({ temporary: true, http: at(".").port })).stop();
 });
 
+systemTest("the count of writes has each command of a batch", async () => {
+  await using node = await runNode({ temporary: true, machine: Hall });
+  const hall = node.client.connect(Hall, { timeoutMs: 60_000 });
+  await Promise.all(Array.from({ length: 500 }, () => hall.do("seat", { hall: "a", count: 1 })));
+  const [, count] = /^paxos_updates_learned_total (\d+)/m.exec(await (await node.metrics()).text())!;
+  assert(Number(count) >= 500, count);
+});
+
 systemTest("an embedded node refuses options that would leave its page open by mistake", async () => {
   const refused: [object, string][] = [
     [{ http: 0, httpTokens: undefined }, "httpTokens is empty"],

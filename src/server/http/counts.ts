@@ -28,7 +28,7 @@ export class Histogram {
 export class Counts {
   /** Instances that the node has learned individually. */
   learned = 0;
-  /** The updates of clients in those instances. */
+  /** The updates of clients in those instances. Each command of a batch counts. */
   updates = 0;
   /** How often the node has caught up from a snapshot. */
   snapshots = 0;
@@ -39,7 +39,9 @@ export class Counts {
   add(event: NodeEvent): void {
     if (event.kind === "chosen") {
       this.learned++;
-      this.updates += event.entry.operations?.length ?? 0;
+      for (const operation of event.entry.operations ?? []) {
+        this.updates += operation.kind === "commit" ? operation.partEnds?.length ?? 1 : 1;
+      }
     }
     if (event.kind === "caught_up") this.snapshots++;
     if (event.kind === "saved") this.saves.add(event.saveMs);
