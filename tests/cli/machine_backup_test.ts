@@ -90,7 +90,9 @@ systemTest("restore loads a machine's items all together or not at all", async (
     const answer = (key: string) => ({ [`_machine/.idempotency/a//${key}`]: "{}" });
     await restore(0, fileOf({ "_machine/": HEADER.value, ...answer("stale") }));
     await restore(0, fileOf({ ...SAVED, ...answer("saved") }));
-    assertEquals(await values(), { ...SAVED, ...answer("saved") });
+    // The nodes may have begun to count down the answers' lifetime.
+    const { "_machine/.idempotency/left": _countdown, ...restored } = await values();
+    assertEquals(restored, { ...SAVED, ...answer("saved") });
     await restore(0, empty, ...REPLACE);
   });
 
