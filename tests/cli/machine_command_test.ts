@@ -26,6 +26,7 @@ Deno.test("command-line arguments of a call are converted to JSON, and ambiguous
   ];
   for (const [words, value] of accepted) assertEquals(JSON.parse(argumentOf(words)!), value);
   assertEquals(argumentOf([]), null);
+  assertThrows(() => argumentOf(["[".repeat(50_000) + "]".repeat(50_000)]), UsageError, "nested more than 64");
   for (const words of [["1.10"], ["id=12345678901234567890"], ["1e5"], ["{a:1}"], ["a", "b"], ["a=1", "a=2"]]) {
     assertThrows(() => argumentOf(words), UsageError);
   }

@@ -7,6 +7,7 @@ import { endWithResult } from "../../src/client/actions/attempt.ts";
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { requestSizes } from "../client/batching/bank.ts";
+import type { NodeEvent } from "../../src/server/host/log.ts";
 
 const nested = (levels: number): unknown => Array.from({ length: levels }).reduce((inner) => [inner], 0);
 const HUGE = Array.from({ length: 60 }).reduce((part) => [part, part], 0) as never;
@@ -63,7 +64,9 @@ systemTest("a node refuses whatever a machine makes too large, without encoding 
 });
 
 systemTest("a query whose answer is too large runs once, and is a bug for every kind of caller", async () => {
-  await using node = await runNode({ machine: Store, temporary: true, http: 0 });
+  const troubles: string[] = [];
+  const log = (event: NodeEvent) => void (event.kind === "trouble" && troubles.push(event.text));
+  await using node = await runNode({ machine: Store, temporary: true, http: 0, log });
   const store = node.client.connect(Store);
   const sizes = requestSizes(node.client);
   for (const call of [() => store.ask("answer"), () => store.watch("answer").next()]) {
@@ -72,6 +75,7 @@ systemTest("a query whose answer is too large runs once, and is a bug for every 
   }
   // The watch is the only request: `ask` has had its refusal from the direct read.
   assertEquals(sizes, [1]);
+  assertStringIncludes(troubles.join(), "the answer takes more than 2000000 bytes");
   for (const path of ["/queries/answer", "/queries/answer?after="]) {
     const response = await fetch(new URL(path, node.pageUrl));
     assertEquals([response.status, response.headers.get("retry-after"), (await response.json()).kind], [

@@ -1,11 +1,11 @@
 import { orThrow } from "../../backup/store_contents.ts";
 import { idempotencyOptions } from "../../client/calls/writes.ts";
 import { textOf } from "../../client/kv/encoding.ts";
-import { roundsNumber, tryParse } from "../../common/json.ts";
+import { isDeeperThan, roundsNumber, tryParse } from "../../common/json.ts";
 import { bind } from "../../machine/run/call.ts";
 import type { MachineContents } from "../../machine/run/key_counts.ts";
 import { outcomeToJson, withKind } from "../../server/http/json.ts";
-import { MAX_UPDATE_BYTES } from "../../store/limits.ts";
+import { MAX_ARGUMENT_DEPTH, MAX_UPDATE_BYTES } from "../../store/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { didYouMean } from "../../system/platform/spelling.ts";
@@ -109,8 +109,14 @@ async function callText(
 
 async function readArgument(terminal: Terminal): Promise<string> {
   const text = textOf(await readInput(terminal, "the argument", MAX_UPDATE_BYTES))?.trim();
+  refuseNesting(text ?? "");
   if (text !== undefined && (tryParse(text) !== null || text === "null")) return text;
   throw new UsageError("standard input is not JSON in UTF-8: correct it, or give the argument on the command line");
+}
+
+function refuseNesting(json: string): void {
+  if (!isDeeperThan(json, MAX_ARGUMENT_DEPTH)) return;
+  throw new UsageError(`the argument is nested more than ${MAX_ARGUMENT_DEPTH} levels deep: send a flatter one`);
 }
 
 function answerText(answer: unknown, { isInteractive }: Terminal): string {
@@ -142,6 +148,7 @@ export function argumentOf(words: readonly string[]): string | null {
 }
 
 function jsonOf(word: string): string {
+  if (/^\s*[[{]/.test(word)) refuseNesting(word);
   const value = tryParse(word);
   const asText = quoted(JSON.stringify(word));
   if (value === null && word !== "null") {

@@ -217,7 +217,8 @@ function change(verb: Verb, given: Change, terminal: Terminal, as?: string): Pro
       await noteNothing(session, "actions or timers", selection);
     } else {
       const rule = as === undefined
-        ? "only those that have failed, are held, or pause after a failed attempt can be"
+        ? "only those that have failed, are held, or pause after a failed attempt can be. " +
+          "If a handler hangs, restart its worker, and give work a lower timeoutMs"
         : "check the name; an action can become only another action, and a timer only another command";
       session.note(`nothing was retried: ${rule}`);
     }

@@ -209,7 +209,7 @@ export class Queries {
   #report({ call, failure }: QueryRun): void {
     const code = failure && refusalOf(failure.error).code;
     this.scheduler.counts.count(call, code);
-    if (code !== "machine_failed") return;
+    if (code !== "machine_failed" && code !== "too_large") return;
     const { env, out } = this.node;
     const name = nameOf(call);
     if (env.now() < (this.#quietUntilMs.get(name) ?? -Infinity)) return;
