@@ -77,15 +77,6 @@ session.connectToMainThread();
 session.disconnect();
 Atomics.store(cells, ${STATE}, ${IDLE});`;
 
-const THREAD_OPTIONS: threads.WorkerOptions = {
-  eval: true,
-  name: "paxos time limit",
-  // The application's loaders and agents are not meant for this thread.
-  execArgv: [],
-  env: {},
-  resourceLimits: { maxYoungGenerationSizeMb: 1 },
-};
-
 /** How far an evaluation has come. Unless it is `running` or `over`, the code has not started. */
 type Status = "unwatched" | "recompiled" | "running" | "over";
 
@@ -140,7 +131,16 @@ export class InspectorLimit {
 
   #startThread(): void {
     try {
-      this.#thread = new threads.Worker(WATCHDOG, { ...THREAD_OPTIONS, workerData: this.#cells });
+      // Turbopack must see `eval` in an object without a spread, or it takes the source text for the path of a file.
+      this.#thread = new threads.Worker(WATCHDOG, {
+        eval: true,
+        name: "paxos time limit",
+        // The application's loaders and agents are not meant for this thread.
+        execArgv: [],
+        env: {},
+        resourceLimits: { maxYoungGenerationSizeMb: 1 },
+        workerData: this.#cells,
+      });
     } catch {
       return this.#suspend();
     }
