@@ -122,7 +122,7 @@ export const NODE_LOADS: Readonly<Record<string, Load>> = {
     run: (node, bytes) =>
       node.tcp(`${" ".repeat(bytes)}${line([{ operation: "status", requestId: "1", reach: false }])}`),
   },
-  "Nesting in a message of 4 MB": {
+  "Nesting in a message: 200,000 levels": {
     limit: 200_000,
     run: (node, levels) => node.tcp(`{"cluster":"test","requests":[{"requestId":"1","key":${nested(levels)}}]}\n`),
   },
@@ -134,7 +134,6 @@ export const NODE_LOADS: Readonly<Record<string, Load>> = {
         count,
       ),
   },
-  "Silent TCP connections": { limit: 32, run: (node, count) => many(count, () => node.tcp("")) },
   "TCP buffers": { limit: 16, run: (node, count) => many(count, () => node.tcp(text(1e6))) },
   "Head of an HTTP/1.1 request": {
     limit: 64_000,
@@ -183,7 +182,7 @@ export const FILE_LOADS: Readonly<Record<string, FileLoad>> = {
     content: (bytes) => `${" ".repeat(bytes)}[{"op":"check","key":"k"}]`,
     args: (path, config) => ["kv", "txn", path, "--config", config],
   },
-  "Nesting in an input file of 4 MB": {
+  "Nesting in an input file: 200,000 levels": {
     limit: 200_000,
     name: "steps.json",
     content: nested,

@@ -1,4 +1,4 @@
-// Measures the CPU time and peak memory at a tenth of each limit, just below it, and at ten times. Needs Linux.
+// Measures CPU time (ms) and peak memory (MB) at a tenth of each limit, just below it, and at ten times. Needs Linux.
 //
 //   deno task bench limits [PATTERN]
 //
@@ -66,10 +66,13 @@ for (const [title, load] of [...Object.entries(NODE_LOADS), ...Object.entries(FI
   for (const amount of SHARES.map((share) => Math.floor(share * load.limit))) {
     runs.push(await ("run" in load ? atNode(load, amount) : ofCommand(load, amount)));
   }
-  const costs = runs.map(([{ cpuMs, peakMb }]) => `${rounded(cpuMs)} ms, ${Math.round(peakMb)} MB`);
+  const costs = runs.map(([{ cpuMs, peakMb }]) => `${rounded(cpuMs)} / ${Math.round(peakMb)}`);
   rows.push([title, ...costs, runs[1]![1], runs[2]![1]]);
   console.error(rows.at(-1)!.join(" | "));
 }
-printTable([["Limit", "A tenth", "At the limit", "Ten times", "Outcome at the limit", "At ten times"], ...rows]);
+printTable([
+  ["Limit", "A tenth", "At the limit", "Ten times", "Outcome at the limit", "Outcome at ten times"],
+  ...rows,
+]);
 // The timers of held requests may still run.
 Deno.exit();
