@@ -1,6 +1,6 @@
 // Reaches the nodes at their own ports: over UDP first, and over TCP for what is large or stays unanswered.
 import { type ClientRequest, isLiveCheck, PING, TCP_ID_SUFFIX } from "../../protocol/requests.ts";
-import { decodeDatagram, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../protocol/wire/datagram.ts";
+import { decodeResponses, encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../protocol/wire/datagram.ts";
 import { isLoopback, noTcp } from "../../system/net/addresses.ts";
 import type { Connection } from "../../system/net/connection.ts";
 import { Connections } from "../../system/net/connections.ts";
@@ -199,10 +199,9 @@ export class SocketTransport implements Transport {
   #received(bytes: Uint8Array, from: Deno.NetAddr, isConnected: boolean): void {
     const opened = this.security?.open(bytes);
     if (opened !== undefined && "refused" in opened) return;
-    const decoded = decodeDatagram(decoder.decode(opened?.payload ?? bytes));
-    if (decoded.kind !== "responses") return;
+    const responses = decodeResponses(decoder.decode(opened?.payload ?? bytes));
     const isLarge = bytes.length > maxDatagramBytes(from);
-    for (const response of decoded.responses) {
+    for (const response of responses) {
       const pending = this.exchange.pending.get(response.requestId.replace(TCP_ID_SUFFIX, ""));
       if (pending === undefined || (opened?.sender ?? pending.node) !== pending.node) continue;
       const { node } = pending;
@@ -221,7 +220,7 @@ export class SocketTransport implements Transport {
         const kind = kindOfRead(pending);
         if (kind !== undefined && (response.result === "value" || response.result === "listed")) {
           if (this.#answerUnits.size > MAX_QUERY_NAMES) this.#answerUnits.clear();
-          this.#answerUnits.set(kind, bytes.length / decoded.responses.length);
+          this.#answerUnits.set(kind, bytes.length / responses.length);
           // Otherwise each further read might wait for a dead connection first.
           if (!isConnected && pending.isOnConnection) this.#monitor.closeIfDead(node, pending.connection);
         }

@@ -1,5 +1,5 @@
 // A datagram is one JSON object. It contains the name of the cluster, so that messages from other clusters are ignored.
-import { tryParse } from "../../common/json.ts";
+import { fromJson, tryParse } from "../../common/json.ts";
 import type { Entry } from "../../store/entry.ts";
 import type { PeerMessage } from "../messages.ts";
 import type { ClientRequest, ClientResponse } from "../requests.ts";
@@ -129,6 +129,19 @@ export function decodeDatagram(text: string): Decoded {
     ...(typeof cluster === "string" && { cluster }),
     ...(typeof requestId === "string" && { requestId }),
   };
+}
+
+/**
+ * Returns the responses in a datagram from a node; none if it is anything else. It skips the check of nesting that
+ * guards a node, which would take as long as parsing a long answer.
+ */
+export function decodeResponses(text: string): readonly ClientResponse[] {
+  try {
+    const json = fromJson<{ responses: ClientResponse[] }>(text);
+    return responsesDatagram(json) === null ? json.responses : [];
+  } catch {
+    return [];
+  }
 }
 
 /** Returns the datagram of a chunk, with the text in its place; `null` for any other datagram. */
