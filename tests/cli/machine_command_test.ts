@@ -144,7 +144,7 @@ longTest("paxos machine shows a token only what it may read", async () => {
   }
   const counts = (query: string) => cluster.ask("seats", `GET /queries/.collections${query}`);
   assertEquals((await counts("")).status, 403);
-  assertEquals(JSON.parse((await counts('?argument={"name":"seats"}')).text).collections, [{
+  assertEquals(JSON.parse((await counts('?argument={"prefix":"_machine/seats/"}')).text).collections, [{
     name: "seats",
     count: 1,
   }]);

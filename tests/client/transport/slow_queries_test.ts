@@ -84,7 +84,8 @@ siteTest("values that would overflow the socket's buffer together come over TCP 
   using client = await site.client();
   await client.kv.put("k", "x".repeat(5000));
   const datagrams = countDatagrams(site);
-  for (const get of [() => client.kv.get("k"), () => client.get({ key: "k" })]) {
+  const reads: (() => Promise<unknown>)[] = [() => client.kv.get("k"), () => client.get({ key: "k" })];
+  for (const get of reads) {
     for (const length of [1, 20]) await Promise.all(Array.from({ length }, get));
     await site.sleep(100);
     const before = datagrams();
