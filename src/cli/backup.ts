@@ -19,7 +19,7 @@ export const backup: Command = command({
     "consistent snapshot, even while clients are writing. It replaces the file only when the backup is complete " +
     "and on the disk. If FILE is a backup of another cluster, it is kept as FILE.RANDOM.kept, with a warning.",
     "A new file has mode 0600. A replaced file keeps its owner. Its group keeps its access too, unless the file " +
-    "was readable by everybody. If the values exceed 4 MB, this command, `restore` and `recover` need room for " +
+    "was readable by everybody. If the values exceed 4 MB, this command, `restore` and `recover` need disk space for " +
     "all values in $TMPDIR.",
     "With --follow, it waits through outages, and continues where FILE ends. `restore --at` then goes back to any " +
     "moment, and sqlite3 can query FILE meanwhile, with a view for each collection. A stop signal ends " +

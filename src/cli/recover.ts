@@ -27,7 +27,7 @@ const STATUS_MS = 1000;
 export const recover: Command = command(
   {
     name: "recover",
-    summary: "rebuild a cluster that has lost its majority, or convert old state files",
+    summary: "rebuild a cluster that has lost its majority, or convert its state files",
     parameters: ["NODE"],
     options: {
       "from FILE":

@@ -21,7 +21,7 @@ export const verify: Command = command({
   options: { ...AT, ...JSON_OUTPUT, ...QUIET },
   help: [
     "Reads FILE (`-` for standard input) as `paxos restore` does, compares its checksum if it has one, and says what it holds. It needs " +
-    "no configuration. If the values exceed 4 MB, it needs room for all values in $TMPDIR.",
+    "no configuration. If the values exceed 4 MB, it needs disk space for all values in $TMPDIR.",
     "For an archive, it checks every version, and lists the periods that it has and the gaps between them.",
     "Exit codes: 0 valid, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable, invalid or not a backup.",
   ],

@@ -1,27 +1,31 @@
 // Generates src/docs/reference/commands.md from `paxos help`. Run with `deno task generate commands`.
-// The help of each command is complete in itself. The page prints what they share once, and leaves out examples,
-// aliases, and what another page or the command's own output covers.
+// The help of each command is complete in itself. The page has the usage and the options of most, and prints what they
+// share once. Of the other text, it has only the formats that commands_extras.ts selects.
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { commandHelp, generalHelp, wrap } from "../../src/cli/help.ts";
 import { optionsOf } from "../../src/cli/shared/arguments.ts";
 import { type Command, type ListedCommand, loadSubcommands } from "../../src/cli/shared/command.ts";
-import { COVERED } from "./commands_covered.ts";
+import { EXTRAS, ONLY_IN_HELP } from "./commands_extras.ts";
 
 export const COMMANDS_PAGE: URL = new URL("../../src/docs/reference/commands.md", import.meta.url);
 
 /** An option is common if at least this many commands describe it in the same words. */
 const MIN_COMMON_USES = 8;
 
+/** The title of the section for `ONLY_IN_HELP`. */
+const FURTHER_COMMANDS = "Further commands";
+
 /** An option with its description, which may continue on further lines. */
 const OPTION_ROW = /\n {2}--(\S+(?: \S+)?) {2,}.*(?:\n {4}.*)*/g;
 
 type Option = readonly [syntax: string, description: string];
 
-/** Maps each option or paragraph that has been printed to the words that refer to its section. */
+/** Maps each option that has been printed to the words that refer to its section. */
 type Printed = Map<string, string>;
 
 export async function commandsPage(): Promise<string> {
-  const parents = await COMMANDS.loadAll();
+  const all = await COMMANDS.loadAll();
+  const parents = all.filter(({ name }) => !ONLY_IN_HELP.includes(name));
   const commands: Command[] = [];
   for (const parent of parents) commands.push(parent, ...(await loadSubcommands(parent)).map(([, command]) => command));
   const common = commonOptions(commands);
@@ -31,27 +35,31 @@ export async function commandsPage(): Promise<string> {
   for (const command of commands) sections.push(await commandSection(command, commonKeys, printed));
   return [
     "# Commands",
-    "`deno task generate commands` generates this page from `paxos help`, which also has examples, aliases and details.",
-    contents(parents),
+    "`deno task generate commands` generates this page from `paxos help`, which also has explanations, examples and the exit\n" +
+    "codes of each command.",
+    contents(all),
     "[Configuration](configuration.md) describes `paxos.json` and the variables `PAXOS_*`.",
     block(generalNotes(generalHelp([], asWritten))),
     "## Common options",
     "Most commands that talk to a cluster take these options. `paxos help COMMAND` lists the ones that apply.\n" +
-    "[JSON output](json.md) describes the fields of `--json`. [Large values](client.md#timeouts-and-large-values) and\n" +
-    "[commands with many requests](backups.md#timeouts) get more time.",
+    "[JSON output](json.md) describes the fields of `--json`.",
     block(common.map(([syntax, description]) => `--${syntax}\n${wrap(description, "    ")}`).join("\n")),
     ...sections,
+    `## ${FURTHER_COMMANDS}`,
+    "`paxos help COMMAND` has the arguments and options of these commands.",
+    all.filter((command) => !parents.includes(command)).map(summaryItem).join("\n"),
   ].join("\n\n") + "\n";
 }
 
 /** Returns the end of the general help. The README and configuration.md have the rest. */
 function generalNotes(help: string): string {
   const [environment, notes] = help.slice(help.indexOf("Environment:")).split("\n\n");
-  const lines = notes!.replace(/\n(?!Exit codes)/g, " ");
-  return [
-    environment!.replace(/\n {2}PAXOS_.*(?:\n {4}.*)*/g, ""),
-    wrap(without([lines], ["The manual starts"], "paxos")[0]!),
-  ].join("\n\n");
+  const lines = notes!.replace(/\nThe manual starts.*/, "").replace(/\n(?!Exit codes)/g, " ");
+  return `${environment!.replace(/\n {2}PAXOS_.*(?:\n {4}.*)*/g, "")}\n\n${wrap(lines)}`;
+}
+
+function summaryItem({ name, summary }: Command): string {
+  return listItem(`\`${name}\``, [summary]);
 }
 
 function contents(commands: readonly ListedCommand[]): string {
@@ -79,9 +87,10 @@ async function commandSection(command: Command, commonKeys: ReadonlySet<string>,
     return place !== here;
   };
 
-  const help = uncoveredHelp(command).filter((paragraph) => !isRepeated(paragraph, `"${paragraph.split(/[:.]/)[0]}"`));
+  const { paragraphs = [], see } = EXTRAS[command.name] ?? {};
+  const help = paragraphs.map((start) => paragraphOf(command, start));
   const options = optionsOf(command);
-  const withAllOptions = await commandHelp({ ...command, help, examples: {} }, asWritten);
+  const withAllOptions = await commandHelp({ ...command, help, tables: {}, examples: {} }, asWritten);
   const text = withAllOptions.replace(OPTION_ROW, (row, syntax: string) => {
     const description = options[syntax]!;
     const key = keyOf([syntax, description]);
@@ -93,9 +102,8 @@ async function commandSection(command: Command, commonKeys: ReadonlySet<string>,
   for (const [word, { name }] of await loadSubcommands(command)) {
     references.getOrInsert("Commands", []).push(linkTo(name, word));
   }
-  const covered = COVERED[command.name];
-  if (covered?.by !== undefined) references.set("See", [...covered.by]);
-  const rest = ["Commands:", ...covered?.tables ?? []].reduce(withoutTable, text).replace(/\n\nOptions:(?!\n )/, "");
+  if (see !== undefined) references.set("See", [...see]);
+  const rest = withoutTable(text, "Commands:").replace(/\n\nOptions:(?!\n )/, "");
   const list = [...references].map(([place, labels]) => listItem(place, labels)).join("\n");
   return `## ${command.name}\n\n${block(rest)}\n\n${list}`.trimEnd();
 }
@@ -105,34 +113,19 @@ function isVariantOfCommon(syntax: string, description: string): boolean {
   return syntax === "json" || (nameOf(syntax) === "timeout" && description.includes("default: 5s"));
 }
 
-function uncoveredHelp({ name, help = [] }: Command): string[] {
-  const { paragraphs: starts = [], sentences = [] } = COVERED[name] ?? {};
-  const stale = starts.find((start) => !help.some((paragraph) => paragraph.startsWith(start)));
-  if (stale !== undefined) throw staleError(name, stale);
-  const rest = help.filter((paragraph) => !starts.some((start) => paragraph.startsWith(start)));
-  return without(rest, sentences, name);
-}
-
-/** Removes the sentences with these first words from the help of the command `name`. */
-function without(paragraphs: string[], starts: readonly string[], name: string): string[] {
-  for (const start of starts) {
-    const sentence = new RegExp(String.raw`(?:^|(?<=\.) )${RegExp.escape(start)}.*?\.(?=\s|$)`);
-    if (!paragraphs.some((paragraph) => sentence.test(paragraph))) throw staleError(name, start);
-    paragraphs = paragraphs.map((paragraph) => paragraph.replace(sentence, "").trim());
-  }
-  return paragraphs.filter((paragraph) => paragraph !== "");
-}
-
-function staleError(name: string, start: string): Error {
-  return new Error(`no help of ${name} begins with "${start}": update commands_covered.ts`);
+function paragraphOf({ name, help = [] }: Command, start: string): string {
+  const paragraph = help.find((text) => text.startsWith(start));
+  if (paragraph === undefined) throw new Error(`no help of ${name} begins with "${start}": update commands_extras.ts`);
+  return paragraph;
 }
 
 const asWritten = (text: string): string => text;
 const keyOf = (option: Option): string => option.join("\n");
+const anchorOf = (heading: string): string => heading.toLowerCase().replaceAll(" ", "-");
 const nameOf = (syntax: string): string => syntax.split(" ")[0]!;
 
 function linkTo(command: string, label: string = command): string {
-  return `[${label}](#${command.replace(" ", "-")})`;
+  return `[${label}](#${anchorOf(ONLY_IN_HELP.includes(command) ? FURTHER_COMMANDS : command)})`;
 }
 
 function withoutTable(help: string, title: string): string {

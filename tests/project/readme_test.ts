@@ -1,5 +1,7 @@
 // Checks the quotations, figures, paths and links in the README and src/docs.
 import { PaxosClient } from "../../src/client/client.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { commandHelp } from "../../src/cli/help.ts";
 import { Consoles } from "../../src/cli/demo/consoles.ts";
 import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
@@ -9,7 +11,7 @@ import { publishedSpeedRows, speedRows } from "../bench/readme.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
-import { anchorsOf, blocksOf, documents, exists, linksOf, read, sectionOf } from "../support/documents.ts";
+import { anchorsOf, blocksOf, documents, exists, linksOf, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -99,7 +101,7 @@ systemTest("every picture is used by a document", () => {
   assertEquals(pictures.filter((name) => !shown.has(`src/docs/pictures/${name}`)), []);
 });
 
-systemTest("the help of sim explains every fault kind", () => {
-  const help = sectionOf(read("src/docs/reference/commands.md"), "sim").replace(/\s+/g, " ");
+systemTest("the help of sim explains every fault kind", async () => {
+  const help = (await commandHelp((await COMMANDS.load("sim"))!)).replace(/\s+/g, " ");
   for (const kind of EXTRA_FAULTS) assertStringIncludes(help, ` ${kind} (`);
 });

@@ -36,7 +36,7 @@ export const LOAD_OPTIONS = {
 } as const;
 
 export const LOAD_EXIT_CODES =
-  "Exit codes: 0 done, 1 some keys have different values, do not fit the state machine or have no room, 2 the input is invalid or cannot be used with --delete, 3 some outcomes are unknown.";
+  "Exit codes: 0 done, 1 some keys have different values, do not fit the state machine, or exceed the quota or the nodes' capacity, 2 the input is invalid or cannot be used with --delete, 3 some outcomes are unknown.";
 
 export interface Load extends Wording {
   readonly source: Items;

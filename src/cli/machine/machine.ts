@@ -29,7 +29,7 @@ const commands = group({
     "paxos machine actions": "which actions wait or have failed, and why",
   },
   help: [
-    "These commands ask the running cluster, and need no file of the machine. Without a command, it runs `show`.",
+    "These commands ask the running cluster, and do not need the machine's code. Without a command, it runs `show`.",
     "Exit codes: 0 done, 1 nothing was found or the call was refused, 3 the outcome is unknown.",
   ],
   subcommands,
