@@ -4,17 +4,15 @@ import { type Check, FINDINGS, NOT_READY, PROBLEM, type Row, UNHEALTHY, WARNING 
 
 const INTRODUCTION = `# Findings
 
-Look up a code from \`paxos doctor\`, \`/status\` or the metric \`paxos_findings\` here. If a finding in JSON has no \`code\`,
-look up its \`kind\`. \`deno task generate findings\` generates this page.
+This page explains the codes in \`paxos doctor\`, \`/status\` and the metric \`paxos_findings\`. **\`paxos doctor\` prints what
+to do about each finding.** If a finding in JSON has no \`code\`, look up its \`kind\`.
 
 The findings are grouped by the checks that they fail:
 
 - \`/readyz\` and \`/healthz\` [answer 503](http.md#monitoring) on a node that reports the finding about itself or the whole
-  cluster. A finding about a peer does not fail them, unless it leaves the node without a quorum. \`/livez\` fails only if
-  the node does not answer.
-- \`doctor\` and \`status\` exit with code 1. Only \`doctor\` inspects **local** nodes, those on its own host. To \`status\` and
-  to its peers, a node that is down for any reason is \`unreachable\`.
-- The names that begin with \`Paxos\` are the [alerts](../guides/operations.md#monitor) on \`paxos_findings\`.
+  cluster.
+- \`doctor\` and \`status\` exit with code 1. Only \`doctor\` inspects **local** nodes, those on its own host.
+- The names that begin with \`Paxos\` are the [alerts](../guides/operations.md#monitor).
 
 A node reports \`out_of_*\`, \`token_*\` and \`write_refused\` for up to a minute after it has last refused a request.
 `;
@@ -35,7 +33,7 @@ function listed(names: readonly string[]): string {
 }
 
 function cellsOf(row: Row): string[] {
-  return [listed(CODES.get(row)!.map(([code]) => code)), row.meaning, row.next];
+  return [listed(CODES.get(row)!.map(([code]) => code)), row.meaning];
 }
 
 function table(head: string[], rows: string[][]): string {
@@ -44,13 +42,11 @@ function table(head: string[], rows: string[][]): string {
 }
 
 export function findingsPage(): string {
-  const head = ["Code", "Meaning", "What to do"];
+  const head = ["Code", "Meaning"];
   const titleOf = ({ fails }: Row) => Object.keys(SECTIONS).find((title) => listed(SECTIONS[title]!) === listed(fails));
   const rows = Map.groupBy(CODES.keys(), titleOf);
   const sections = Object.entries(SECTIONS).map(([title, fails]) =>
-    `## ${title}\n\nChecks that fail on these findings: ${listed(fails)}.\n\n${
-      table(head, rows.get(title)!.map(cellsOf))
-    }`
+    `## ${title}\n\nFailing checks: ${listed(fails)}.\n\n${table(head, rows.get(title)!.map(cellsOf))}`
   );
   const others = rows.get(undefined)!.map((row) => [...cellsOf(row), listed(row.fails)]);
   return [INTRODUCTION, ...sections, `## No quorum, and other findings\n\n${table([...head, "Fails"], others)}`].join(
