@@ -70,7 +70,7 @@ systemTest("commands that run until they are stopped wait for DNS, and the other
 });
 
 systemTest("the systemd units in the manual have no limit on restarts", () => {
-  for (const guide of ["deploy", "elect", "security"]) {
+  for (const guide of ["deploy", "elect"]) {
     assertMatch(read(`src/docs/guides/${guide}.md`).text, /^\[Unit\][^[]*^StartLimitIntervalSec=0$/m);
   }
 });

@@ -1,4 +1,4 @@
-// Runs the commands of the guides "Deploy" and "Security". The scripts in server_host set up the hosts.
+// Runs the commands of the guide "Deploy". The scripts in server_host set up the hosts.
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest } from "../permissions.ts";
@@ -72,28 +72,8 @@ async function follow(blocks: readonly string[]): Promise<void> {
   }
 }
 
-longTest("the commands of the secured cluster's guide set up three hosts, and print what it shows", async () => {
-  const [addresses, ...blocks] = blocksOf(read("src/docs/guides/security.md"), "sh");
+longTest("the commands of the guide to deploying set up three hosts, and print what it shows", async () => {
+  const [addresses, ...blocks] = blocksOf(read("src/docs/guides/deploy.md"), "sh");
   assertMatch(addresses!, /^A=[\d.]+ B=[\d.]+ C=[\d.]+\n$/);
   await follow([ADDRESSES, ...blocks]);
-}, { needs: NEEDS });
-
-longTest("the commands of the guide to deploying set up three hosts, and print what it shows", async () => {
-  const guide = read("src/docs/guides/deploy.md");
-  const [init, addToken, addUser, start, create, ...rest] = blocksOf(guide, "sh");
-  const [unit] = blocksOf(guide, "ini");
-  assertEquals(rest, []);
-  const send = (address: string, command: string, input: string) => `ssh ${address} ${command} <<'END'\n${input}END`;
-  await follow([
-    init!.replace(/A=\S+ B=\S+ C=\S+/, ADDRESSES),
-    addToken!,
-    ...NODES.flatMap(([name, address]) => [
-      `ssh ${address} sudo mkdir /etc/paxos`,
-      `tar c paxos.json paxos.secret paxos.tokens | ssh ${address} sudo tar x --no-same-owner -C /etc/paxos`,
-      send(address, "bash -e", addUser!),
-      send(address, "sudo tee /etc/systemd/system/paxos.service", unit!.replace("serve A", `serve ${name}`)),
-      send(address, "bash -e", start!),
-    ]),
-    send(NODES[1][1], "sudo bash -e", create!),
-  ]);
 }, { needs: NEEDS });
