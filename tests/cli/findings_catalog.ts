@@ -380,7 +380,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: [],
   },
   unfit_file: {
-    meaning: "The node's build rejects a stored item, or lacks a field or a collection, so it runs no calls.",
+    meaning: "The node's build fits the stored items less well than the data's own build, so it runs no calls.",
     fails: NOT_READY,
   },
   unlisted_calls: {
