@@ -15,20 +15,23 @@ export const EXTRAS: Readonly<Record<string, Extras>> = {
   "kv txn": { paragraphs: ["Runs the JSON", "Each step", 'A "set" may', 'A "set" with', "An ID"] },
   "kv import": { see: ["[Import](../guides/import.md)", "[Formats](formats.md)"] },
   "kv reopen": { see: ["[Backups](backups.md)"] },
+  "machine ask": { paragraphs: ["The argument is"] },
   "elect": {
     paragraphs: ["Without --wait", "COMMAND gets", "Exit codes"],
     see: ["[Guide](../guides/elect.md)", "[Elections](elections.md)"],
   },
-  "init": { see: ["[Configuration](configuration.md)"] },
-  "doctor": { see: ["[Findings](findings.md)"] },
   "backup": { see: ["[Backups](backups.md)", "[Archive](../guides/archive.md)"] },
   "restore": { see: ["[Backups](backups.md)"] },
-  "recover": { see: ["[Recovery](../guides/recovery.md)"] },
   "completions": { paragraphs: ["Put one of"] },
 };
 
 /** The page only summarizes these commands, because they are run at a terminal, where the help is at hand. */
 export const ONLY_IN_HELP: readonly string[] = [
+  "init",
+  "create",
+  "doctor",
+  "remove",
+  "recover",
   "secret",
   "token",
   "demo",

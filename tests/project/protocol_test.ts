@@ -253,14 +253,13 @@ print(sealed.hex(), decrypt(secret, b"A", sealed) == message, decrypt(secret, b"
 longTest(
   "the documented Python client reads, writes conditionally and watches, in at most 25 lines",
   async () => {
-    const [short, program] = blocksOf(read(PAGE), "python");
+    const [program] = blocksOf(read(PAGE), "python");
     const lines = program!.trimEnd().split("\n").length;
     assert(lines <= 25, `${lines} lines`);
     await using servers = new Servers("local");
     const [a] = await Promise.all(["A", "B"].map((name) => servers.start(name)));
     await servers.until("the cluster is bootstrapped", () => a!.node.hasVote);
-    const here = (source: string) => source.replace("1234", String(servers.nodes.A!.port));
-    const source = here(program!);
+    const source = program!.replace("1234", String(servers.nodes.A!.port));
     const child = new Deno.Command("python3", { args: ["-u", "-c", source], stdout: "piped", stderr: "inherit" })
       .spawn();
     const reader = child.stdout.pipeThrough(new TextDecoderStream()).getReader();
@@ -274,9 +273,6 @@ longTest(
     await reader.cancel();
     await child.status;
     assert(/^chosen \[\[\d+, 'from Python'\]\]\n$/.test(value), value);
-    assertEquals(short!.trimEnd().split("\n").length, 5);
-    const { stdout } = await new Deno.Command("python3", { args: ["-c", here(short!)], stderr: "inherit" }).output();
-    assertEquals(new TextDecoder().decode(stdout), "from Python\n");
   },
   { needs: ["python3"] },
 );
