@@ -90,12 +90,12 @@ systemTest("the soak exits with code 2 on an unknown part or an invalid seed", a
 }, BASH);
 
 longTest(
-  "a step or simulation that fails, is killed or skips a test fails the run, and the others still run",
+  "a step or simulation that fails, hangs, is killed or skips a test fails the run, and the others still run",
   async () => {
-    const script = `set -euo pipefail; source .ci/common; install_programs() { :; }
+    const script = `set -euo pipefail; source .ci/common; install_programs() { :; }; step_limit_seconds=5
     "$0" "$1"; step true; simulation true; run_steps`;
     for (const kind of ["step", "simulation"]) {
-      for (const line of ["true", "false", "kill -9 $$", "echo Skipped for lack of luck"]) {
+      for (const line of ["true", "false", "sleep 600", "kill -9 $$", "echo Skipped for lack of luck"]) {
         const { code, text } = await bash("-c", script, kind, line);
         const passed = /^(\d) of 3 steps passed/m.exec(text)?.[1];
         const fails = line !== "true";
