@@ -132,18 +132,20 @@ function configurationOf(options: RunOptions): ClusterConfiguration {
     parseConfiguration(JSON.stringify(cluster), INLINE_SOURCE, { allowsAnyPort: true });
   if (temporary) return parse(SINGLE_NODE);
   if (typeof config === "object") return parse(config);
-  const found = loadConfiguration({ configFile: config, env: forNode(platform.env), allowsAnyPort: true });
-  // A name from an unset environment variable must not turn a member into a cluster of its own.
-  if ("name" in options || "config" in options) return found;
-  if (found === builtInConfiguration && !stateDir) {
+  const isPlaced = "name" in options || "config" in options;
+  // Such a call may be a test, which must not write to the project's data, or a service, which must not lose its own.
+  if (!isPlaced && !stateDir) {
     throw new ConfigurationError(
-      "runNode has found no paxos.json, so it has no place for its data: pass stateDir or config. " +
-        "For a node that deletes its data when it stops, pass temporary: true.",
+      "runNode has no place for its data: pass name, config or stateDir. " +
+        "For a node that deletes its data when it stops, as in a test, pass temporary: true.",
     );
   }
+  const found = loadConfiguration({ configFile: config, env: forNode(platform.env), allowsAnyPort: true });
+  // A name from an unset environment variable must not turn a member into a cluster of its own.
+  if (isPlaced) return found;
   const configuration = found === builtInConfiguration ? parse(SINGLE_NODE) : found;
   // A configuration that appears later, or is missed in another working directory, must not hide the data.
-  const clusters = stateDir ? clustersIn(stateDir) : [];
+  const clusters = clustersIn(stateDir!);
   if (clusters.length === 0 || clusters.includes(configuration.cluster)) return configuration;
   const needed = clusters.includes(SINGLE_NODE.cluster) ? JSON.stringify(SINGLE_NODE) : "the path of its paxos.json";
   throw new ConfigurationError(

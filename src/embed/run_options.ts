@@ -26,7 +26,7 @@ export interface ClusterDescription extends Partial<Settings> {
 /** An instance of any class that `machine` returns. */
 export type MachineInstance = KeyedInstance<Schema, Record<never, never>, Record<never, never>>;
 
-/** The options of `runNode`. Any other is refused. */
+/** The options of `runNode`, which needs one of `name`, `config`, `stateDir` and `temporary`. Others are refused. */
 export interface RunOptions {
   /** The name of the node to run. A one-node cluster needs none. */
   readonly name?: string;

@@ -24,15 +24,16 @@ async function countStart(cwd: string, options: object, variables: Record<string
   return new TextDecoder().decode(stdout.length > 0 ? stdout : stderr).trim();
 }
 
-systemTest("runNode without options keeps its data where the configuration says, unless it is temporary", async () => {
+systemTest("runNode uses a project's data only if an option asks for a lasting node", async () => {
   using directory = temporaryDirectory("paxos test ");
   const { path } = directory;
-  assertStringIncludes(await countStart(path, {}), "pass stateDir or config");
+  assertStringIncludes(await countStart(path, {}), "pass name, config or stateDir");
   Deno.writeTextFileSync(`${path}/named.json`, CONFIGURATION);
-  assertEquals(await countStart(path, {}, { PAXOS_CONFIG: "named.json" }), "1");
+  assertEquals(await countStart(path, { name: "A" }, { PAXOS_CONFIG: "named.json" }), "1");
   Deno.renameSync(`${path}/named.json`, `${path}/paxos.json`);
   assertEquals(await countStart(path, { temporary: true }), "1");
-  assertEquals(await countStart(path, {}), "2");
+  assertStringIncludes(await countStart(path, {}), "pass temporary: true");
+  assertEquals(await countStart(path, { config: "paxos.json" }), "2");
 });
 
 systemTest("runNode refuses to start empty if a new paxos.json would hide its existing data", async () => {
