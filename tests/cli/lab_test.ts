@@ -1,7 +1,7 @@
 import { parseAttach } from "../../src/cli/lab/live.ts";
 import { answer } from "../../src/cli/lab/serving.ts";
 import { UsageError } from "../../src/system/platform/errors.ts";
-import { assertEquals, assertThrows } from "../assert.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { paxos } from "./fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
@@ -44,4 +44,24 @@ systemTest("the lab exits when it is interrupted, even while a page follows a no
   assertEquals(await lab.kill("SIGINT"), 0);
   await page.body!.cancel().catch(() => {});
   await node.shutdown();
+});
+
+systemTest("with a token, the lab shows a node's events only at the address that it has printed", async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const tokenFile = cleanup.adopt(Deno.makeTempFileSync(), Deno.removeSync);
+  Deno.writeTextFileSync(tokenFile, "t".repeat(40));
+  const node = cleanup.use(
+    Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, () => new Response("data: a value\n\n")),
+  );
+  const lab = new PaxosProcess(["lab", "--attach", `http://127.0.0.1:${node.addr.port}`, "--token-file", tokenFile]);
+  cleanup.defer(async () => void await lab.kill("SIGINT"));
+  const url = /http:\S+/.exec(await lab.line(/the lab is at/))![0];
+  const firstText = async (path: string) => {
+    const { body } = await fetch(new URL(path, url));
+    for await (const text of body!.pipeThrough(new TextDecoderStream())) return text;
+    return "";
+  };
+  assertStringIncludes(await firstText("live/0"), "a value");
+  assertStringIncludes(await firstText("."), "<!DOCTYPE html>");
+  for (const path of ["/", "/live", "/live/0"]) assertStringIncludes(await firstText(path), "there is no such page");
 });

@@ -16,8 +16,7 @@ export const lab: Command = command({
     "no-open": "print the address, but do not open a browser",
     "run TEXT": "show a run printed by `paxos sim`",
     "attach URL,...": "watch real nodes started with `paxos serve --http` (read-only)",
-    "token-file FILE":
-      "the token for --attach; every user of this host can then see the events that the token may read",
+    "token-file FILE": "the token for --attach; the page then has a secret address, which you open yourself",
     "ca-file FILE": "the certificates to trust for --attach",
     starter: "print the starter file for your own strategy, and exit",
     build: "build the page into a folder for a web server, and exit",
@@ -43,8 +42,9 @@ export const lab: Command = command({
   if ((tokenFile ?? caFile) !== undefined && attached.length === 0) {
     throw new UsageError("--token-file and --ca-file need --attach");
   }
-  const urls = tokenFile === undefined ? attached : attached.map(checkedUrl);
-  const access = { ...await credentialsOf({ urls, tokenFile, caFile }), warn: (text: string) => terminal.note(text) };
+  const isPrivate = tokenFile !== undefined;
+  const credentials = await credentialsOf({ urls: isPrivate ? attached.map(checkedUrl) : attached, tokenFile, caFile });
+  const access = { ...credentials, isPrivate, warn: (text: string) => terminal.note(text) };
   const run = given.run === undefined ? null : parseRun(given.run);
   const published = given.url === undefined ? null : parseUrl(given.url);
   if (published !== null && !given.build) {
@@ -68,7 +68,10 @@ export const lab: Command = command({
   // Listen for signals before the address is printed, because a reader may interrupt the lab at once.
   using stop = abortOnStopSignal();
   terminal.print(`the lab is at ${address} (Ctrl+C ends it)`);
-  if (terminal.isInteractive && !given["no-open"]) openBrowser(attached.length > 0 ? `${url}#live` : address);
+  // Other users can read the browser's command line.
+  if (terminal.isInteractive && !given["no-open"] && !isPrivate) {
+    openBrowser(attached.length > 0 ? `${url}#live` : address);
+  }
   await new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
   await close();
   return EXIT.done;

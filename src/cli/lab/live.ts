@@ -8,6 +8,8 @@ const RETRY_MS = 500;
 
 /** How to reach the attached nodes. */
 export interface LiveAccess extends Credentials {
+  /** Whether the events are read with a token, and so must not reach other users of this host. */
+  readonly isPrivate: boolean;
   /** Told why a node's events cannot be read, whenever the reason changes. */
   warn(text: string): void;
 }

@@ -19,6 +19,8 @@ interface ServedLab {
 /** Serves the page on loopback. Port 0 selects a free port. `attached` lists the HTTP origins of real nodes. */
 export async function serveLab(port: number, attached: readonly string[], access?: LiveAccess): Promise<ServedLab> {
   const files = await loadPage();
+  // Every user of this host can reach the port, so only those who know the address may see what a token reveals.
+  const root = access?.isPrivate ? `/${crypto.randomUUID()}/` : "/";
   const isOwnHost = (host: string) => {
     const { port: bound } = server.addr as Deno.NetAddr;
     return host === `127.0.0.1:${bound}` || host === `localhost:${bound}`;
@@ -29,7 +31,7 @@ export async function serveLab(port: number, attached: readonly string[], access
   try {
     server = Deno.serve(
       { hostname: "127.0.0.1", port, signal: stop.signal, onListen: () => {} },
-      (request) => answer(request, files, isOwnHost, attached, access),
+      (request) => answer(request, files, isOwnHost, attached, access, root),
     );
   } catch (error) {
     if (!(error instanceof Deno.errors.AddrInUse)) throw error;
@@ -37,7 +39,7 @@ export async function serveLab(port: number, attached: readonly string[], access
       `Cannot serve the lab: port ${port} is in use. Choose another with --port, or omit it to use a free port.`,
     );
   }
-  const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}/`;
+  const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}${root}`;
   // An open page keeps its request open, so do not wait for it.
   return { url, close: () => Promise.resolve(stop.abort()) };
 }
@@ -52,7 +54,7 @@ export function openBrowser(url: string): void {
 
 /**
  * Answers a request. `host` is the expected name of this server. Requests with other names are refused, because they
- * may come from other sites.
+ * may come from other sites. `root` is the path of the page, and ends with a slash.
  */
 export function answer(
   request: Request,
@@ -60,10 +62,13 @@ export function answer(
   isOwnHost: (host: string) => boolean,
   attached: readonly string[] = [],
   access?: LiveAccess,
+  root = "/",
 ): Response {
   if (!isOwnHost(request.headers.get("host") ?? "")) return plain(421, "this server answers to its own address only\n");
   if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "read only\n");
-  const { pathname } = new URL(request.url);
+  const { pathname: path } = new URL(request.url);
+  if (!path.startsWith(root)) return plain(404, "there is no such page: use the address that the lab has printed\n");
+  const pathname = path.slice(root.length - 1);
   if (pathname === LIVE) return Response.json({ attached, program: programName() }, { headers: HEADERS });
   const origin = attached.find((_, index) => pathname === `${LIVE}/${index}`);
   if (origin !== undefined) {
