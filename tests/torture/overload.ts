@@ -168,7 +168,7 @@ async function memoryByQuarter({ running }: Cluster, seconds: number): Promise<n
 /** Returns the writes per second of 64 closed-loop clients. */
 async function measure(cluster: string, nodes: readonly NodeAt[]): Promise<number> {
   const socket = openSocket({ hostname: "127.0.0.1", port: 0 });
-  const load = new Load({ socket, cluster, nodes, clients: 64, value: "v".repeat(200) });
+  const load = new Load({ socket, cluster, nodes, clients: 64, key: "", value: "v".repeat(200) });
   await load.run("write", WARM_UP_MS);
   const { latenciesMs, elapsedMs } = await load.run("write", MEASURE_MS);
   load.close();

@@ -23,6 +23,8 @@ const MAX_SECONDS = 3600;
 const WARM_UP_MS = 1500;
 const VALUE_BYTES = 200;
 const STATUS_TIMEOUT_MS = 2000;
+/** Random, so that a running cluster loses none of its own values. */
+const KEY = `bench-${crypto.randomUUID().slice(0, 13)}`;
 
 interface Target {
   readonly cluster: string;
@@ -49,7 +51,7 @@ export const bench: Command = command({
     "seconds TIME": "how long to measure writes, and then reads (default: 5s)",
     master: "elect a master, which lowers latency",
     secret: "give the nodes a secret, so that all messages are encrypted",
-    "config FILE": "measure this running cluster instead, which overwrites its unnamed value",
+    "config FILE": "measure this running cluster instead, on a temporary key",
     json: "print one JSON object with the results of the writes, and those of the reads in `reads`",
   },
   help: [
@@ -73,6 +75,7 @@ export const bench: Command = command({
     ? await startCluster(given, stack)
     : await inspectCluster(given.config, given, terminal);
   const report = await measure(subject, clients, seconds);
+  if (given.config !== undefined) await deleteKey(given.config, terminal);
   if (given.json) terminal.print(JSON.stringify(reportToJson(report)));
   else for (const line of reportLines(report)) terminal.print(line);
   return report.writes.ops > 0 ? EXIT.done : EXIT.unknown;
@@ -106,6 +109,15 @@ function inspectCluster(configFile: string, { master, secret }: ClusterFlags, te
   });
 }
 
+async function deleteKey(configFile: string, terminal: Terminal): Promise<void> {
+  const { outcome } = await withClient(terminal, configFile, (client) => client.kv.delete(KEY));
+  if (outcome !== "chosen") {
+    terminal.note(
+      `warning: the key ${KEY} may remain, because the cluster refused or did not confirm its deletion. Delete it yourself`,
+    );
+  }
+}
+
 function addressesOf(nodes: Iterable<readonly [string, Parameters<typeof resolveAddress>[0]]>): Promise<NodeAt[]> {
   return Promise.all([...nodes].map(async ([name, address]) => [name, await resolveAddress(address)] as const));
 }
@@ -133,7 +145,7 @@ async function measureLoad(
     ? undefined
     : await MessageSecurity.create(randomClientName(), readSecrets(secretFile));
   const socket = openSocket({ hostname: localAddress(nodes.map(([, address]) => address)), port: 0 });
-  const load = new Load({ socket, cluster, nodes, security, clients, value: "v".repeat(VALUE_BYTES) });
+  const load = new Load({ socket, cluster, nodes, security, clients, key: KEY, value: "v".repeat(VALUE_BYTES) });
   using progress = new Progress();
   let phase = "";
   const ticker = setInterval(() => progress.show(`${phase}: ${load.done.toLocaleString("en")} operations`), 200);

@@ -31,6 +31,8 @@ export interface LoadOptions {
   /** Encrypts messages if the cluster has a secret. */
   readonly security?: MessageSecurity | undefined;
   readonly clients: number;
+  /** The key that all clients write and read. */
+  readonly key: string;
   readonly value: string;
 }
 
@@ -112,11 +114,12 @@ export class Load {
     if (!this.#running) return;
     const requestId = `${this.#name}.${this.#requests++}`;
     const { session } = client;
+    const { key, value } = this.options;
     if (this.#operation === "read") {
-      client.request = { operation: "get", requestId, local: false, timeoutMs: NODE_TIMEOUT_MS };
+      client.request = { operation: "get", requestId, key, local: false, timeoutMs: NODE_TIMEOUT_MS };
     } else if (session === null) client.request = { operation: "open", requestId };
     else {
-      const update = { value: this.options.value, session: [...session, ++client.sequence] } as const;
+      const update = { key, value, session: [...session, ++client.sequence] } as const;
       client.request = { operation: "propose", requestId, update, timeoutMs: NODE_TIMEOUT_MS };
     }
     client.beganMs = performance.now();
