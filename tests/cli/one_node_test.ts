@@ -1,9 +1,11 @@
 // The command line with the configuration of one embedded node.
+import { selfCommand } from "../../src/cli/shared/self.ts";
 import { load, runNode } from "../../src/embed/run_node.ts";
 import { action, collection, collectionsOf, type Key, machine } from "../../src/machine/machine.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { Cluster } from "../support/cluster.ts";
 import { serveHere } from "../support/serve_here.ts";
 import { Servers } from "../support/servers.ts";
 import { fileOf } from "./backup_cluster.ts";
@@ -107,3 +109,14 @@ systemTest("serve needs no name for a single node, which keeps its state", async
     assertEquals((await paxos(["kv", ...command, "--config", config])).code, 0);
   }
 });
+
+systemTest("other users cannot read the file that a backup or an export is redirected to", async () => {
+  await using cluster = await Cluster.create({ names: ["A"] });
+  await cluster.start();
+  for (const [file, ...words] of [["backup.json", "backup", "-"], ["export.json", "kv", "export"]]) {
+    const { command, args } = selfCommand([...words, "--config", cluster.configFile]);
+    const shell = { args: ["-c", 'umask 022; "$@" >"$0"', file!, command, ...args], cwd: cluster.directory };
+    assert((await new Deno.Command("sh", shell).output()).success);
+    assertEquals(Deno.statSync(`${cluster.directory}/${file}`).mode! & 0o777, 0o600);
+  }
+}, { needs: ["sh"] });

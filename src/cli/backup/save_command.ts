@@ -81,6 +81,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       }
     }
     if (STANDARD_OUTPUT.includes(file)) {
+      terminal.protectOutput?.();
       await writeBackup(origin, items, (lines) => {
         if (terminal.isInteractive) progress.clear();
         if (!terminal.print(terminal.isInteractive ? lines : asciiJson(lines))) throw new ClosedOutput();
