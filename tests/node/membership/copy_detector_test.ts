@@ -145,6 +145,20 @@ Deno.test("a node at a new address and one at its old address readmit a member t
   assert(cluster.runUntil(() => cluster.nodes.every(({ membership: { voter } }) => voter.hasVote), 10_000));
 });
 
+Deno.test("a node that is admitted under its former address does not wait for itself as the original (M16)", () => {
+  const cluster = running();
+  cluster.isLost = (_from, _to, { type }) => type === "accepted";
+  cluster.wipe("A");
+  cluster.start("A");
+  assert(cluster.runUntil(() => cluster.node("B").paxos.acceptor.acceptedValue?.members !== undefined));
+  move(cluster, "ABC");
+  cluster.isLost = () => false;
+  const { storageId } = cluster.node("A").membership.voter;
+  assert(cluster.runUntil(() => cluster.node("B").state.members.isVoter("A", storageId), 8000));
+  assertEquals(addresses(cluster, "B")[0], "A");
+  assert(cluster.runUntil(() => addresses(cluster).join() === "new A,new B,new C", 3000));
+});
+
 Deno.test("a moved node waits with an explanation while the others could be a quorum without it (M16)", () => {
   const cluster = running();
   cluster.crash("C");

@@ -1,3 +1,6 @@
+import type { Plan } from "../../../src/sim/faults/fault_profile.ts";
+import { isBootstrapping } from "../../../src/sim/faults/losses.ts";
+import { drawIndependentFaults } from "../../../src/sim/storms/independent_faults.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
@@ -42,4 +45,20 @@ longTest("checkers do not blame a node for the messages of another host under it
     const genes = { seed, forks: forks.map(([atEvent, seed]) => ({ atEvent, seed })) };
     assertEquals(new Storm(genes, { faults: [fault] }).run().violation, null, fault);
   }
+});
+
+longTest("a cluster recovers if all its nodes move during its bootstrap", () => {
+  const span = { fromMs: 0, stormMs: 4000 };
+  const subject: Subject = { faults: ["hosts"], nodes: 3, stormMs: span.stormMs, founded: false };
+  const movesAllEarly = ({ atMs, fault }: Plan["faults"][number]) =>
+    fault.kind === "move" && fault.names.length === 3 && atMs < 200;
+  let moves = 0;
+  for (let seed = 0; seed < 3000; seed++) {
+    if (!drawIndependentFaults(subject, seed, ["A", "B", "C"], span).some(movesAllEarly)) continue;
+    const storm: Storm = new Storm({ seed, forks: [] }, subject, ({ kind }) => {
+      if (kind === "move" && isBootstrapping(storm.world)) moves++;
+    });
+    assertEquals(storm.run().violation, null, `seed ${seed}`);
+  }
+  assert(moves >= 100, `only ${moves} nodes have moved during a bootstrap`);
 });
