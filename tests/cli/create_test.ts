@@ -170,3 +170,29 @@ systemTest("a node that lists only itself is not ready while the cluster that it
   await using lone = await runNode({ config: `${site.path}/paxos.json`, stateDir: `${site.path}/A` });
   await until("A is not ready", async () => (await lone.health("readyz")).status === 503);
 });
+
+systemTest(
+  "a node that lists only itself admits nobody, and does not start from a state with other members",
+  async () => {
+    await using site = project({ apart: true, names: "AB" });
+    const listsOnlyA = () => site.configure({ cluster: "test", nodes: { A: site.nodes.A } });
+    listsOnlyA();
+    await site.start("A");
+    await site.run(0, "propose", "A", "x", ...PATIENT);
+    site.configure({ cluster: "test", join: true });
+    await site.start("B");
+    using client = await PaxosClient.open({ cluster: "test", nodes: site.nodes });
+    const members = async () => (await client.status("A"))?.members.map(({ name }) => name).join("");
+    const trouble = async () => (await client.status("A"))?.troubles.find(({ code }) => code === "other_configuration");
+    await until("A has answered B's request", async () => await trouble() !== undefined || await members() === "AB");
+    assertEquals(await members(), "A");
+    assertStringIncludes(await site.run(1, "status"), "add node B to the configuration of node A");
+
+    await site.stop("A");
+    await site.start("A");
+    await until("B is a member", async () => await members() === "AB");
+    await site.stop("A");
+    listsOnlyA();
+    await assertRejects(() => site.start("A"), Error, "lists only node A, but its cluster also has B");
+  },
+);

@@ -19,6 +19,7 @@ import { fnv1a } from "../../common/hash.ts";
 import { UNFILLED_SEAT } from "../../store/members.ts";
 import type { Context } from "../context.ts";
 import type { InitialMember, NodeState } from "../node_state.ts";
+import type { NodeOptions } from "../ports.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { StorageIdentity } from "./storage_id.ts";
 
@@ -32,6 +33,11 @@ export function firstEntry(initial: readonly InitialMember[]): Entry {
   const text = JSON.stringify(entry);
   // Two hashes, because 32 bits are too few for an ID.
   return { ...entry, clusterId: [text, `.${text}`].map((input) => fnv1a(input).toString(36)).join("") };
+}
+
+/** Such a node creates a cluster whenever it has no state, so it must never be one of several members. */
+export function listsOnlyItself({ name, founders, join }: NodeOptions): boolean {
+  return !join && founders.size === 1 && founders.has(name);
 }
 
 /**

@@ -1,8 +1,10 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { EntryDraft } from "../../store/entry.ts";
+import { listsOnlyItself } from "./bootstrap.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { Poll, Polls } from "./polls.ts";
 import type { MemberChange } from "../../store/members.ts";
+import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import type { JoinMessage } from "../../protocol/messages.ts";
 import type { MachineCheck } from "../../machine/deploys/machine_check.ts";
@@ -35,6 +37,8 @@ function keyOf({ kind, name }: MemberChange, isForced: boolean): string {
  */
 export class MemberChanges {
   readonly #waiting = new Map<string, Waiting>();
+  /** The last applicant that was refused because this node lists only itself. */
+  #refused: { readonly name: string; readonly atMs: number } | null = null;
 
   constructor(
     readonly node: Context,
@@ -51,6 +55,10 @@ export class MemberChanges {
     if (forwardedFor === undefined) node.sendSnapshot(from, memory);
     if (instead === null) return;
     const change = { kind: "admit", name: forwardedFor?.name ?? from, address, memory, instead } as const;
+    if (listsOnlyItself(node.options)) {
+      this.#refused = { name: change.name, atMs: node.env.now() };
+      return node.out.drop("join: this node's configuration lists no other node");
+    }
     // A forwarded or repeated request has been checked already.
     if (forwardedFor === undefined && !this.isWaiting(change)) {
       this.heartbeats.expect(from, memory);
@@ -64,6 +72,16 @@ export class MemberChanges {
     if (forwardedFor === undefined && delegate !== null && this.heartbeats.of(delegate) !== null) {
       node.out.send(delegate, { ...message, for: { name: from } });
     }
+  }
+
+  get troubles(): Diagnostic[] {
+    const { name, env, settings } = this.node;
+    const refused = this.#refused;
+    if (refused === null || env.now() - refused.atMs >= DIAGNOSTIC_INTERVALS * settings.syncIntervalMs) return [];
+    const text = `node ${name} lists only itself, so it would start an empty cluster after losing its disk, and ` +
+      "admits no other node";
+    const next = `add node ${refused.name} to the configuration of node ${name}, and restart that`;
+    return [diagnostic("other_configuration", name, text, next)];
   }
 
   /** Handles an applicant's request for a seat, or its repetition. */

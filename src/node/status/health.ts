@@ -220,6 +220,7 @@ export class Health {
       // A transfer explains the wait.
       ...(receiving === null ? this.node.execution.progress.troubles : [diagnostic("waiting", name, receiving)]),
       ...voter.troubles,
+      ...this.node.membership.memberChanges.troubles,
       ...machines.troubles,
       ...this.node.state.contents.closedRanges.map(([prefix]) => unfinishedRestore(prefix)),
       ...runtimeTroubles,

@@ -1,6 +1,7 @@
 // Builds a server's parts from its configuration.
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState, Owner } from "../../node/node_state.ts";
+import { listsOnlyItself } from "../../node/membership/bootstrap.ts";
 import type { NodeOptions } from "../../node/ports.ts";
 import type { ReplicatedValue } from "../../node/replicated_value.ts";
 import type { Replicable } from "../../machine/program.ts";
@@ -184,6 +185,12 @@ async function build(options: ServerOptions, resources: AsyncDisposableStack): P
   const refusal = state && node.membership.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
   if (state !== null) node.restore(state);
+  if (listsOnlyItself(node.options) && node.peers.length > 0) {
+    throw new ConfigurationError(
+      `${configuration.source} lists only node ${name}, but its cluster also has ${node.peers.join(", ")}. ` +
+        "After losing its disk, the node would start an empty cluster. Add the other members to the configuration.",
+    );
+  }
   const gauge: HostGauge = new HostGauge(node.state, sizes, saver.files, saver.journal);
   // The first save may begin a checkpoint, which must fit on the disk.
   gauge.limits();
