@@ -6,9 +6,9 @@ import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { keepState } from "../../src/system/storage/kept_state.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { REAL_HOST } from "../../src/system/storage/state_store.ts";
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
-import { Servers } from "../support/servers.ts";
+import { Servers, type StartOptions } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
 
 function configure(servers: Servers): string[] {
@@ -115,10 +115,9 @@ longTest("an old node reports its newer state file to the recovered cluster, and
   await refusalOf(servers, "B");
 });
 
-longTest("a node sets its store aside if two rolled-back nodes contradict it, and recover can read it", async () => {
-  await using servers = new Servers();
+/** Leaves A and B running from older copies, and C stopped with a write that they have lost. */
+async function rollBackMajority(servers: Servers): Promise<PaxosClient> {
   const client = await bootstrap(servers);
-  const config = configure(servers);
   const state = `${servers.directory}/test`;
   const copy = `${servers.directory}/copy`;
   for (const key of ["a", "b", "c"]) await write(servers, client, key, "x".repeat(200_000), "ABC");
@@ -130,6 +129,44 @@ longTest("a node sets its store aside if two rolled-back nodes contradict it, an
   cpSync(copy, state, { recursive: true, filter: (path) => !/\/C\.[^/]*$/.test(path) });
   for (const name of "AB") await servers.start(name);
   for (let count = 0; count < 10; count++) await write(servers, client, "after", `${count}`, "AB");
+  return client;
+}
+
+longTest("a contradicted node stops with its store intact while it cannot keep a copy of it", async () => {
+  await using servers = new Servers();
+  const client = await rollBackMajority(servers);
+  const kept = `${servers.directory}/test/C.kept`;
+  const failure = async (options: StartOptions = {}) => {
+    const { node, finished } = await servers.start("C", options);
+    let error: Error | null = null;
+    finished.then((found) => error = found);
+    await servers.until("C has stopped or caught up", () => error !== null || node.state.store.read("after") === "9");
+    assertEquals(node.state.store.read("day"), "only on C");
+    return error!.message;
+  };
+  const renameSync = (from: string, to: string) => {
+    if (to === kept) throw Object.assign(new Error("No space left on device"), { code: "ENOSPC" });
+    Deno.renameSync(from, to);
+  };
+  assertStringIncludes(await failure({ machine: { ...REAL_HOST, files: { ...Deno, renameSync } } }), "No space left");
+  cpSync(`${servers.directory}/copy`, kept, { recursive: true });
+  assertStringIncludes(await failure(), `${kept} holds an earlier state`);
+
+  rmSync(kept, { recursive: true });
+  // A node that restarts before it has fetched the store finds its own copy.
+  keepState(
+    { path: servers.stateFile("C"), machine: REAL_HOST },
+    readState(servers.stateFile("C"))!.state.log!.directory,
+  );
+  await servers.start("C");
+  await write(servers, client, "after", "all", "ABC");
+});
+
+longTest("a node sets its store aside if two rolled-back nodes contradict it, and recover can read it", async () => {
+  await using servers = new Servers();
+  const client = await rollBackMajority(servers);
+  const config = configure(servers);
+  const state = `${servers.directory}/test`;
   await servers.start("C");
   await write(servers, client, "after", "all", "ABC");
 
@@ -139,7 +176,7 @@ longTest("a node sets its store aside if two rolled-back nodes contradict it, an
   assertEquals(status.code, 1);
   assertStringIncludes(status.printed.join("\n"), `--from ${kept}`);
   const before = Deno.readFileSync(kept);
-  assertEquals(keepState({ path: servers.stateFile("C"), machine: REAL_HOST }, "any"), false);
+  assertThrows(() => keepState({ path: servers.stateFile("C"), machine: REAL_HOST }, "any"), Error, "an earlier state");
   assertEquals(Deno.readFileSync(kept), before);
 
   await using other = new Servers();

@@ -1,21 +1,14 @@
 // Keeps a copy of a store that the cluster contradicts, before the node replaces it. It may be the only right one.
-import { linkSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { isJournal } from "../../node/log/files.ts";
-import { ignoreErrors } from "../platform/errors.ts";
+import { ignoreErrors, StateError } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import {
-  absentAsNull,
-  exists,
-  type Machine,
-  makeDirectory,
-  syncDirectory,
-  temporaryPath,
-  writeAtomically,
-} from "./atomic_file.ts";
+import { absentAsNull, exists, makeDirectory, syncDirectory, temporaryPath, writeAtomically } from "./atomic_file.ts";
 import { LogDirectories, logDirectory } from "./log_directory.ts";
-import type { StateStore } from "./state_store.ts";
+import { readState } from "./saved_state.ts";
+import { linkOrCopy, type StateStore } from "./state_store.ts";
 
 type StateFile = Pick<StateStore, "path" | "machine">;
 
@@ -31,13 +24,17 @@ export function keptStateTroubles(name: string, { path, machine }: StateFile): D
 }
 
 /**
- * Copies the state file and its log directory, which has this ID. Returns `false`, and does nothing, if an earlier copy
- * exists.
+ * Copies the state file and its log directory, which has this ID. Throws if that fails, or if a copy of another state
+ * is in the way.
  */
-export function keepState({ path, machine }: StateFile, id: string): boolean {
+export function keepState({ path, machine }: StateFile, id: string): void {
   const directory = keptDirectory(path);
   const unfinished = temporaryPath(keptDirectory(path));
-  if (exists(machine, directory)) return false;
+  if (exists(machine, directory)) {
+    // The node may have restarted before it had fetched the store.
+    if (ignoreErrors(() => identityOf(pathIn(directory, path)) === identityOf(path))) return;
+    throw new StateError(`${directory} holds an earlier state. Move or delete it, then start the node again.`);
+  }
   const discard = () => exists(machine, unfinished) && rmSync(unfinished, { recursive: true });
   const from = new LogDirectories(path, machine);
   const to = new LogDirectories(pathIn(unfinished, path), machine);
@@ -47,21 +44,23 @@ export function keepState({ path, machine }: StateFile, id: string): boolean {
     writeAtomically(machine, to.statePath, machine.files.readFileSync(path));
     // A file that the state no longer needs may be deleted meanwhile.
     for (const name of from.list(id)) {
-      absentAsNull(() => keepFile(machine, from.pathOf(id, name), to.pathOf(id, name), name));
+      const source = from.pathOf(id, name);
+      const target = to.pathOf(id, name);
+      if (!isJournal(name)) linkOrCopy(machine, source, target);
+      else absentAsNull(() => writeAtomically(machine, target, machine.files.readFileSync(source)));
     }
     syncDirectory(machine, logDirectory(to.statePath, id));
     machine.files.renameSync(unfinished, directory);
     syncDirectory(machine, dirname(directory));
-    return true;
   } finally {
     discard();
   }
 }
 
-/** Segments never change, so a hard link will do, which takes neither time nor space. */
-function keepFile(machine: Machine, source: string, target: string, name: string): void {
-  if (!isJournal(name)) ignoreErrors(() => linkSync(source, target));
-  if (!exists(machine, target)) writeAtomically(machine, target, machine.files.readFileSync(source));
+/** Returns what tells one saved store from another. */
+function identityOf(statePath: string): string {
+  const { memory, instanceNumber, snapshot: { digest } } = readState(statePath)!.state;
+  return JSON.stringify([memory, instanceNumber, digest]);
 }
 
 function keptDirectory(statePath: string): string {

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { readdirSync } from "node:fs";
+import { linkSync, readdirSync } from "node:fs";
 import {
   cleanUp,
   exists,
@@ -177,6 +177,17 @@ export function copyAside({ path, machine }: StateStore, why: Parameters<typeof 
   const copy = nameToSetAside(path, why, machine);
   // An interrupted attempt may have left it.
   removeIfExists(machine, temporaryPath(copy));
-  writeAtomically(machine, copy, readAllBlocks(machine, path)!);
+  linkOrCopy(machine, path, copy);
+  syncDirectory(machine, dirname(copy));
   return copy;
+}
+
+/**
+ * Keeps a file that is never changed in place. A hard link takes no space, and also keeps the blocks that the disk
+ * cannot read at the moment. Not every file system has links.
+ */
+export function linkOrCopy(machine: Machine, source: string, target: string): void {
+  ignoreErrors(() => linkSync(source, target));
+  const bytes = exists(machine, target) ? null : readAllBlocks(machine, source);
+  if (bytes !== null) writeAtomically(machine, target, bytes);
 }

@@ -134,6 +134,17 @@ systemTest("a block that cannot be read is damage: a node heals from its peers",
   assertStringIncludes(warningsOf(servers, "C"), "has kept it as");
 });
 
+systemTest("a state file that cannot be read for a while is kept whole when its node heals", async () => {
+  await using servers = new Servers();
+  await startWithValue(servers);
+  await servers.stop("C");
+  const path = servers.stateFile("C");
+  damageValue(servers, "C", "precious");
+  const original = Deno.readFileSync(path);
+  await servers.start("C", { machine: hostWithBadBlocks(path, /C\.json$/) });
+  assert(Deno.readFileSync(`${path}.damaged-1`).every((byte, at) => byte === original[at]));
+});
+
 systemTest("a block that cannot be read is damage: a lone node uses the second copy of each file", async () => {
   await using servers = new Servers();
   const config = { nodes: { A: servers.nodes.A! } };
