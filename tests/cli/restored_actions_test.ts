@@ -4,8 +4,10 @@ import type { Row } from "../../src/store/steps.ts";
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { FINAL, Post, recording, StandalonePost, START_MS } from "../machine/actions/post.ts";
-import { systemTest } from "../permissions.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { fileOf, start } from "./backup_cluster.ts";
+import { paxos } from "./fake_terminal.ts";
 
 const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
@@ -175,7 +177,10 @@ systemTest("recover holds what was due in a backup, and all of it if the cluster
   const dryRun = (...flags: string[]) => cluster.run(0, ["recover", "A", "--from", path, "--dry-run", ...flags]);
   Deno.writeTextFileSync(path, backupOf(old));
   assertStringIncludes(await dryRun(), "5 mail, 1 ping");
-  Deno.writeTextFileSync(path, fileOf(valuesOf(old), { backup_machine: "post", cluster_id: "original" }));
+  Deno.writeTextFileSync(
+    path,
+    fileOf(valuesOf(old), { backup_machine: "post", cluster: "test", cluster_id: "original" }),
+  );
   assertStringIncludes(await dryRun(HOLD), "5 mail, 1 ping");
   assertStringIncludes(await dryRun(), "4 mail, 1 ping");
   await cluster.recover("--from", path);
@@ -206,6 +211,30 @@ systemTest("recover holds what was due in a state file, unless it has the files 
   await cluster.run(0, ["machine", "retry", "--all", "--state", "held"]);
   assertEquals(await claim(), 3);
 });
+
+for (const source of ["a backup", "the state files of a majority"]) {
+  longTest(`recover under another cluster name holds all of ${source}, and shares no IDs with it`, async () => {
+    await using cluster = await startPost();
+    const { servers: production } = cluster;
+    for (const order of [{}, AHEAD]) await cluster.send("order", order);
+    await cluster.recover("--hold-actions");
+    await production.admitted("A", "B");
+    await cluster.run(0, ["machine", "retry", "--all", "--state", "held"]);
+    assert("_machine/.salt" in await cluster.values());
+    const backup = `${production.directory}/backup.json`;
+    await cluster.run(0, ["backup", backup]);
+    for (const name of "AB") await production.stop(name);
+
+    await using staging = new Servers("staging", undefined, 1);
+    const config = `${staging.directory}/paxos.json`;
+    Deno.writeTextFileSync(config, JSON.stringify({ cluster: "staging", nodes: staging.nodes, stateDir: "." }));
+    const files = source === "a backup" ? [backup] : [production.stateFile("A"), production.stateFile("B")];
+    const { noted } = await paxos(["recover", "A", "--config", config, ...files.flatMap((file) => ["--from", file])]);
+    assertStringIncludes(noted.join("\n"), "no worker will get them: 2 mail");
+    const { node } = await staging.start("A", { createMachine: () => new Post() });
+    assertEquals(node.state.store.read("_machine/.salt"), null);
+  });
+}
 
 systemTest("load can hold actions, and a released action keeps its due time", () => {
   const old = busyAt(START_MS);

@@ -4,26 +4,33 @@ import type { Items } from "../../backup/item.ts";
 import { END_OF_OWN_ROWS, type RestoredWork, restoredWork, type WorkCounts } from "../../backup/restored_work.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import type { ChainState } from "../../store/chain_state.ts";
+import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 
 interface Options {
   readonly holdActions?: boolean;
+  readonly isCopy: boolean;
   warn(text: string): void;
 }
 
+/** Returns whether the new cluster is a copy that runs beside the source's, like staging. Only its name shows that. */
+export function runsBeside(sourceCluster: string | undefined, { cluster }: ClusterConfiguration): boolean {
+  return !!sourceCluster && sourceCluster !== cluster;
+}
+
 /**
- * The new cluster takes the place of the old one, so its timers derive the same IDs for their actions. `reached` is the
- * time from which it continues, if it has one.
+ * Unless it is a copy, the new cluster takes the place of the old one, so its timers derive the same IDs for their
+ * actions. `reached` is the time from which it continues, if it has one.
  */
 export function recoveredWork(
   source: Items,
   clusterId: string | undefined,
-  { holdActions, warn }: Options,
+  { holdActions, isCopy, warn }: Options,
   reached = 0,
 ): RestoredWork {
   // A clock that is behind the copy says nothing about how long the old cluster has run on.
-  const holdsAll = holdActions || clusterId === undefined || reached > Date.now() + MIN_LEAD_MS;
+  const holdsAll = holdActions || isCopy || clusterId === undefined || reached > Date.now() + MIN_LEAD_MS;
   const now = Math.max(Date.now(), reached);
-  return restoredWork(source, { now, holds: holdsAll ? "all" : "due", salt: clusterId, warn });
+  return restoredWork(source, { now, holds: holdsAll ? "all" : "due", salt: isCopy ? null : clusterId, warn });
 }
 
 /** Rewrites the rows of a state file's machine in this instance. */

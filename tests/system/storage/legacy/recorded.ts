@@ -36,7 +36,10 @@ export function majoritiesOf(recording: string): string[][] {
 }
 
 export function sourceOf(from: readonly string[], options: Partial<SourceOptions> = {}): Source {
-  const configuration = parseConfiguration('{"nodes":{"A":{"host":"127.0.0.1","port":1}}}', "test.json");
+  // Under another name, the result would be a copy, whose actions are held.
+  const cluster = /[/\\]embedded[/\\]/.test(from[0]!) ? "embedded" : "recorded";
+  const nodes = { A: { host: "127.0.0.1", port: 1 } };
+  const configuration = parseConfiguration(JSON.stringify({ cluster, nodes }), "test.json");
   const search = { configuration, stateDir: pathOf("none"), warn() {}, onProgress() {} };
   return readSource({ ...search, from, local: [], writtenAt: () => 1, ...options });
 }
