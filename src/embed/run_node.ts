@@ -97,7 +97,10 @@ export interface EmbeddedNode extends AsyncDisposable {
    * calls of this process's version cannot run.
    */
   health(check?: "readyz" | "serving" | "livez" | "healthz"): Promise<Response>;
-  /** Answers like `/metrics`, for Prometheus. Pass the request's `Accept` header to offer OpenMetrics too. */
+  /**
+   * Answers like `/metrics`, for Prometheus. Pass the request's `Accept` header to offer OpenMetrics too. With a
+   * secret, it names no calls, actions or tokens: for those, scrape the port of the option `http` with a token.
+   */
   metrics(accept?: string | null): Promise<Response>;
   /**
    * Resolves once the node has exited: with `null` if it was stopped or removed, otherwise with the error. If the

@@ -52,6 +52,24 @@ systemTest("the count of writes has each command of a batch", async () => {
   assert(Number(count) >= 500, count);
 });
 
+systemTest("with a secret, metrics() names no call or action, and the page names them to a token", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const secretFile = `${directory.path}/secret`;
+  const httpToken = `${directory.path}/token`;
+  const token = newSecret();
+  Deno.writeTextFileSync(secretFile, newSecret(), { mode: 0o600 });
+  Deno.writeTextFileSync(httpToken, token, { mode: 0o600 });
+  const config = { cluster: "test", nodes: { A: { host: "127.0.0.1", port: 0 } }, secretFile };
+  await using node = await runNode({ config, stateDir: directory.path, machine: Hall, http: 0, httpToken });
+  await node.client.connect(Hall).do("seat", { hall: "a", count: 1 });
+  const names = (text: string) => [...new Set(text.match(/(?<=name=")(seat|mail)(?=")/g))];
+  const anonymous = await (await node.metrics()).text();
+  assertEquals(names(anonymous), []);
+  assertStringIncludes(anonymous, "paxos_commands_total{");
+  const headers = { authorization: `Bearer ${token.trim()}` };
+  assertEquals(names(await ask(new URL("/metrics", node.pageUrl), { headers })), ["seat", "mail"]);
+});
+
 systemTest("an embedded node refuses options that would leave its page open by mistake", async () => {
   const refused: [object, string][] = [
     [{ http: 0, httpTokens: undefined }, "httpTokens is empty"],
