@@ -206,6 +206,37 @@ systemTest("nobody is served the keys of an interrupted restore until it is repe
   });
 });
 
+systemTest("the watchers of a key skip the value of an abandoned restore, but not of a finished one", async () => {
+  await using cluster = await start(undefined, undefined, 2);
+  const { client, client: { kv }, servers } = cluster;
+  const restore = (values: Values) =>
+    cluster.restore(0, JSON.stringify(values), "--overwrite", "--delete", "--prefix", "app/");
+  const { resumeRevision, nodeInstanceNumber } = Object(await kv.list("app/"));
+  // The watched value is small, so that the history keeps it.
+  await begin(client, { ...valuesOf("Monday", "app/1"), "app/0": "Monday" });
+  await restore({ "app/0": "Tuesday" });
+  await kv.put("app/0", "Wednesday");
+  await allCaughtUp(servers);
+  const changes = await Array.fromAsync(
+    firstTwo(kv.watch("app/0", { from: resumeRevision })),
+    ({ written }) => written[0]?.text,
+  );
+  assertEquals(changes, ["Tuesday", "Wednesday"]);
+  const updates = await Array.fromAsync(
+    firstTwo(client.watch({ key: "app/0", from: nodeInstanceNumber })),
+    (event) => Object(event).value,
+  );
+  assertEquals(updates, ["Tuesday", "Wednesday"]);
+});
+
+async function* firstTwo<T>(events: AsyncIterable<T>): AsyncGenerator<T> {
+  let count = 0;
+  for await (const event of events) {
+    yield event;
+    if (++count === 2) return;
+  }
+}
+
 longTest("only a restore that covers an unfinished one, or kv reopen, opens its keys", async (t) => {
   await using cluster = await start(undefined, undefined, 2);
   const { client, client: { kv }, servers } = cluster;

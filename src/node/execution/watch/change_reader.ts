@@ -12,6 +12,7 @@ import {
 } from "../../../store/rows/changes.ts";
 import { watchedTextOf } from "../../../store/rows/row.ts";
 import { instanceOf, revisionAt, revisionOf } from "../../../store/steps.ts";
+import type { ClosedRange } from "../../../store/operations.ts";
 import type { ServingNode } from "../serving_node.ts";
 import { matches, type Target } from "./subscriptions.ts";
 import { overlapping, refusalOfRead } from "../../../store/closed_ranges.ts";
@@ -91,7 +92,7 @@ export class ChangeReader {
    */
   updates(target: Target, from: number, start: number, record?: InstanceChanges): UpdatesResult {
     const { instanceNumber, state: { store } } = this.node;
-    const updates: Updates = record === undefined ? [] : updatesOf(record, target);
+    const updates: Updates = record === undefined ? [] : this.#updatesOf(record, target);
     const answer = (next: number): UpdatesResult => ({ result: "updates", from, next: Math.max(next, from), updates });
     if (record !== undefined) return answer(record[0] + 1);
     const first = store.history.from(instanceNumber);
@@ -105,7 +106,7 @@ export class ChangeReader {
     for (const [record] of this.recordsSince(start)) {
       if (isSkip(record) && updates.length > 0) return answer(record[0]);
       if (isSkip(record)) from = record[0] + 1;
-      const found = updatesOf(record, target);
+      const found = this.#updatesOf(record, target);
       for (const [, value] of found) units += value?.length ?? 1;
       // A single instance always fits.
       if ((updates.length > 0 && units > MAX_UPDATE_UNITS) || scanned >= MAX_SCANNED) return answer(record[0]);
@@ -129,6 +130,37 @@ export class ChangeReader {
   /** Returns whether an answer that is full may end between changes with these revisions. */
   protected mayEndBetween(earlier: number, later: number): boolean {
     return earlier < later;
+  }
+
+  /** For a prefix, one `null` stands for all matching changes. A binary value counts as a deletion. */
+  #updatesOf([instanceNumber, changes]: InstanceChanges, target: Target): Updates {
+    const updates: Updates = [];
+    let restoreRevision = 0;
+    for (const change of changes) {
+      if (isRestoreMark(change)) restoreRevision = revisionOf(change);
+      if (!isKeyChange(change) || !matches(target, change[0])) continue;
+      if (target.prefix) return [[instanceNumber, null]];
+      if (revisionOf(change) === restoreRevision && this.#wasNeverServed(change)) continue;
+      updates.push([instanceNumber, watchedTextOf(change)]);
+    }
+    return updates;
+  }
+
+  /** Returns whether the change of a restore was replaced while its key was still closed, as by a second restore. */
+  #wasNeverServed(change: KeyChange): boolean {
+    const { rows, history } = this.node.state.store;
+    const [key, value, instanceNumber] = change;
+    const revision = revisionOf(change);
+    const row = rows.get(key);
+    if (row === undefined ? value === null : revisionOf(row) === revision) return false;
+    for (const [[, changes]] of history.since(instanceNumber)) {
+      for (const later of changes) {
+        if (!isKeyChange(later) || revisionOf(later) < revision) continue;
+        if (later[0] === RESTORES_KEY && !rangesOf(later).some(([closed]) => key.startsWith(closed))) return false;
+        if (later[0] === key && revisionOf(later) > revision) return true;
+      }
+    }
+    return false;
   }
 
   #isFull(bytes: number, scanned: number): boolean {
@@ -162,7 +194,9 @@ export class ChangeReader {
         previous = revision;
         if (change[0] === RESTORES_KEY) restoreRevision = revision;
         const shown = shownChange(target, change);
-        if (shown !== null) {
+        const isHidden = shown !== null && revision === restoreRevision && !target.prefix &&
+          this.#wasNeverServed(shown);
+        if (shown !== null && !isHidden) {
           // After each batch of a restore, the prefix is a mixture. A gap makes the watcher list it again instead.
           if (revision === restoreRevision && target.prefix && !target.seesRestores) {
             return changes.length > 0 ? answer(revision - 1) : { result: "gap", oldest: revision };
@@ -188,19 +222,12 @@ export class ChangeReader {
 /** Returns what a watcher gets of a change. A mark only says whether a restore has closed some of its keys. */
 function shownChange(target: Target, change: KeyChange): KeyChange | null {
   if (change[0] !== RESTORES_KEY || !target.seesRestores) return matches(target, change[0]) ? change : null;
-  const isClosed = overlapping(JSON.parse(change[1] ?? "[]"), target.key).length > 0;
-  return isClosed
+  return overlapping(rangesOf(change), target.key).length > 0
     ? [RESTORES_KEY, "restoring", change[2], change[3] ?? 0]
     : [RESTORES_KEY, null, change[2], change[3] ?? 0];
 }
 
-/** For a prefix, one `null` stands for all matching changes. A binary value counts as a deletion. */
-function updatesOf([instanceNumber, changes]: InstanceChanges, target: Target): Updates {
-  const updates: Updates = [];
-  for (const change of changes) {
-    if (!isKeyChange(change) || !matches(target, change[0])) continue;
-    if (target.prefix) return [[instanceNumber, null]];
-    updates.push([instanceNumber, watchedTextOf(change)]);
-  }
-  return updates;
+/** Returns the ranges that are closed after the mark of a restore. */
+function rangesOf([, value]: KeyChange): ClosedRange[] {
+  return JSON.parse(value ?? "[]");
 }
