@@ -117,7 +117,7 @@ function withAdvice<T>(run: () => T): T {
     return run();
   } catch (error) {
     if (isNamed(error, "NotCapable")) throw error;
-    const advice = "Set TMPDIR to a directory with room for all values";
+    const advice = "Set TMPDIR to a directory with space for all values";
     throw new ReportedError(`Cannot use a temporary file: ${osReason(error)}. ${advice}.`, { cause: error });
   }
 }

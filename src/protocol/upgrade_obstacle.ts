@@ -16,7 +16,7 @@ export function obstacleToUpgrade(status: StatusResult, self: string): { text: s
   if (machine?.file !== undefined && machine.file.version !== machine.version) {
     return {
       text: `node ${self} has version ${machine.file.version} of the state machine, and its data ${machine.version}`,
-      next: `give node ${self} a file whose \`versions\` end with that of the data, ${machine.version}`,
+      next: `give node ${self} a build whose \`versions\` end with that of the data, ${machine.version}`,
     };
   }
   return troubles.find(stopsRollout) ?? null;

@@ -118,7 +118,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: NOT_READY,
   },
   edited_migration: {
-    meaning: "A migration in the node's file has other steps than those with which its version has taken effect.",
+    meaning: "A migration in the node's build has other steps than those with which its version has taken effect.",
     fails: WARNING,
   },
   fatal_call: {
@@ -203,12 +203,12 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: UNHEALTHY,
   },
   migration_halted: {
-    meaning: "A migration has failed at an item, or waits for room. Its version is already in effect. " +
+    meaning: "A migration has failed at an item, or waits for space. Its version is already in effect. " +
       "`/healthz` fails too if all calls have to wait.",
     fails: PROBLEM,
   },
   migration_mistake: {
-    meaning: "The node's file lacks a migration, or the steps of one that is unfinished.",
+    meaning: "The node's build lacks a migration, or the steps of one that is unfinished.",
     fails: NOT_READY,
   },
   misfit_items: {
@@ -217,7 +217,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   },
   missing_command: {
     meaning:
-      "The node's file lacks the name of some waiting timers or actions, or a [conversion](machines.md#calls-across-versions) for them.",
+      "The node's build lacks the name of some waiting timers or actions, or a [conversion](machines.md#calls-across-versions) for them.",
     fails: WARNING,
   },
   newer_copy: {
@@ -230,7 +230,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: ["/readyz", "/healthz", "doctor", "status"],
   },
   no_room: {
-    meaning: "No majority of the hosts has [room for the store to grow](hosts.md#when-room-runs-out).",
+    meaning: "No majority of the hosts has [space for the store to grow](hosts.md#when-room-runs-out).",
     fails: WARNING,
   },
   no_usable_file: {
@@ -253,7 +253,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   },
   older_file: OTHER_BUILD,
   older_majority: {
-    meaning: "A majority has files that are older than the data, as after a [late " +
+    meaning: "A majority has builds that are older than the data, as after a [late " +
       "rollback](../guides/recovery.md#restore-a-state-machine).",
     fails: NOT_READY,
   },
@@ -293,7 +293,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
   out_of_redacted_event_readers: TOO_MANY_READERS,
   out_of_requests: TOO_MANY_READERS,
   out_of_results: {
-    meaning: "There is no room for the long results of commands.",
+    meaning: "There is no memory for the long results of commands.",
     fails: WARNING,
   },
   out_of_sessions: {
@@ -357,7 +357,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: NOT_READY,
   },
   switch_failed: {
-    meaning: "A new version's migration has failed at once, or lacks room. The data keeps its old version.",
+    meaning: "A new version's migration has failed at once, or lacks space. The data keeps its old version.",
     fails: NOT_READY,
   },
   time_ahead: {
@@ -376,7 +376,7 @@ export const FINDINGS: Readonly<Record<DocumentedCode, Row>> = {
     fails: [],
   },
   undeclared_collection: {
-    meaning: "A collection has items, but the machine's file lacks it.",
+    meaning: "A collection has items, but the machine's build lacks it.",
     fails: [],
   },
   unfit_file: {

@@ -86,7 +86,9 @@ systemTest(
     assertEquals((await run("quota", "300kB")).code, 0);
     await logins.do("lockLater");
     await logins.do("growLater", PASSWORD);
-    for (const line of ["(lock) has failed", "(grow) waits for room"]) await until(line, () => node.log.includes(line));
+    for (const line of ["(lock) has failed", "(grow) waits for space"]) {
+      await until(line, () => node.log.includes(line));
+    }
     assert(!node.log.includes(PASSWORD), node.log);
     assertStringIncludes((await run("machine", "timers", "--json")).printed.join(), "isLocked is invalid");
   },

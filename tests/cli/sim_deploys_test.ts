@@ -207,7 +207,7 @@ systemTest("the dry run names a misspelt timer, with and without --from", () => 
 systemTest("--from shows both names if the machines are called differently", async () => {
   const path = fromFileUrl(new URL("../machine/examples/holds.ts", import.meta.url));
   const error = await assertRejects(() => loadDeployed(path, meter()()), Error);
-  assertMatch(String(error), /called "meter" in the new file, but "holds" in .*correct the name/);
+  assertMatch(String(error), /called "meter" in the new build, but "holds" in .*correct the name/);
 });
 
 longTest("a timer that fails on an old item is explained by the missing field", () => {

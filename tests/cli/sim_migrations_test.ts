@@ -68,7 +68,7 @@ systemTest("the dry run detects a mutated index result in a later version, and r
 
 systemTest("the dry run finds each kind of mistake in a deploy", () => {
   const mistakes: readonly (readonly [() => Replicable, RegExp])[] = [
-    [inCents(() => Object().a.b), /: stock upgrade .*the migration of \S+tea has failed.*_test.ts:\d+: The new file/],
+    [inCents(() => Object().a.b), /: stock upgrade .*the migration of \S+tea has failed.*_test.ts:\d+: The new build/],
     [inCents((euros) => 10 * euros), /: stock upgrade leaves prices\/tea = {"amount":10} .*check returned false/],
     [inCents(() => Math.min(100, Date.now())), /: stock upgrade .*calls Date.now\(\)/],
     [inCents(() => 100 + Math.floor(Math.random())), /: stock upgrade .*calls Math.random\(\)/],

@@ -22,7 +22,7 @@ longTest(
     await until("A is ready", async () => (await node.health()).ok);
     const response = await node.health("serving");
     assertEquals(response.status, 503);
-    assertStringIncludes(await response.text(), "the file has version 2, and the data version 1");
+    assertStringIncludes(await response.text(), "the build has version 2, and the data version 1");
 
     const wallet = node.client.connect(Next);
     assertEquals(await wallet.do("visit"), 1);

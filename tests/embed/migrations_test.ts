@@ -40,7 +40,7 @@ for (const master of [false, true]) {
     );
     await second.client.connect(ByPrice).do("put", [1500, "ann", -1]);
     await second.stop();
-    await assertRejects(() => start(Euros), Error, "deploy the newer file");
+    await assertRejects(() => start(Euros), Error, "deploy the newer build");
 
     await using halted = await start(Halting);
     const { client } = halted;

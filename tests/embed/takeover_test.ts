@@ -20,7 +20,7 @@ for (const master of [false, true]) {
       await old.stop();
 
       const { message } = await assertRejects(() => start(RenamedNotes), Error, "does not fit the data");
-      for (const part of ["_machine/notes/a", "if the field was renamed, add a version", "previous file"]) {
+      for (const part of ["_machine/notes/a", "if the field was renamed, add a version", "previous build"]) {
         assertStringIncludes(message, part);
       }
       await using next = await start(NewNotes);

@@ -85,7 +85,7 @@ Deno.test("a migration that fails names the item and the reason", () => {
 Deno.test("code that is older than the data is refused, and changes nothing", () => {
   const stored = new MachineReplica(new Cents()).migrate();
   for (const id of [0, 1, 2]) stored.do("put", [id, `${id}`, 100]);
-  const text = "file has version 1, and its data has version 2";
+  const text = "build has version 1, and its data has version 2";
   const shop = variant({ versions: {} });
   shop.restore(stored.rows);
   assertThrows(() => shop.apply({ value: '["put",[9,"ann",1]]' }, 9), Error, text);

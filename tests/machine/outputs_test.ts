@@ -159,7 +159,7 @@ Deno.test("the proposer refuses writes that no quorum can save", async () => {
   cluster.Machine = machine({ ...DICE, versions: { 2: { data, calls: {} } } });
   cluster.restart(NAMES, { measureSpace });
   assertEquals(cluster.node("A").state.dataVersion!.version, 1);
-  assertStringIncludes((await observe(cluster)).text, "the switch to version 2 waits for room");
+  assertStringIncludes((await observe(cluster)).text, "the switch to version 2 waits for space");
 });
 
 Deno.test("an entry full of small commands fits in a datagram, also with the policies of a small quota", () => {

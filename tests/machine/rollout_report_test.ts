@@ -81,7 +81,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       assert(nodeOf(cluster, "B").execution.health.status(null).troubles.some(stopsRollout));
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
-    assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));
+    assert((await observe(cluster)).text.includes("version 1; a majority has a new build, but the switch"));
     assert(nodeOf(cluster, "B").execution.runtime!.rollout.blocker!.next.includes("has failed"));
     assertEquals(changesLoggedBy(cluster, "B"), []);
     deploy(cluster, Euros, "B");
@@ -168,7 +168,7 @@ Deno.test("status reports a migration that waits for space, and advises raising 
   cluster.command("fill", 1);
   const data = each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) }));
   deploy(cluster, machine({ ...CENTS, versions: { 2: { data, calls: SAME_CALLS } } }), "A", "B");
-  await assertSeen(cluster, "C ready, status fails: switch_failed", "waits for room", "raise the quota");
+  await assertSeen(cluster, "C ready, status fails: switch_failed", "waits for space", "raise the quota");
 });
 
 Deno.test("the text log hides a migration page, unless its entry also has a command", () => {

@@ -196,7 +196,7 @@ Deno.test("a timer that meets a full store blocks nothing else, and runs once th
   const { size } = cluster.chain;
   cluster.run(20_000);
   assert(cluster.chain.size - size <= 6, `${cluster.chain.size - size} instances`);
-  assertEquals(cluster.logged('the timer ["grow",50000] waits for room').length, 3);
+  assertEquals(cluster.logged('the timer ["grow",50000] waits for space').length, 3);
   cluster.write({ key: "ballast", value: null });
   cluster.run(6000);
   assertEquals(cluster.everywhere("labels"), ["later", "client", "x".repeat(30)]);

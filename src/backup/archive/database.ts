@@ -177,7 +177,7 @@ function checkWalFits(database: Database, file: string): void {
 }
 
 function withAdvice<T>(path: string, step: () => T): T {
-  const advice = "Check that this user may read its -wal file, and that $TMPDIR has room for a copy";
+  const advice = "Check that this user may read its -wal file, and that $TMPDIR has space for a copy";
   return explained(`the archive ${path}`, advice, step);
 }
 

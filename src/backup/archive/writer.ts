@@ -207,9 +207,9 @@ export class ArchiveWriter implements Disposable {
   #explained(error: unknown): unknown {
     if (error instanceof ReportedError || (osCode(error) === null && !isDamage(error))) return error;
     const advice = isDamage(error)
-      ? "It keeps what it has. Start again once the disk has room, and no other program is writing it. " +
+      ? "It keeps what it has. Start again once the disk has free space, and no other program is writing it. " +
         "If `paxos verify` finds damage, follow into a new file"
-      : "Check that its directory exists and has room, and that this user may write to it and to any .lock, -wal " +
+      : "Check that its directory exists and has space, and that this user may write to it and to any .lock, -wal " +
         "or -shm file of the archive";
     return new ReportedError(`Cannot write the archive ${this.path}: ${reasonOf(error)}. ${advice}.`, { cause: error });
   }

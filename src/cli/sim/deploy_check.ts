@@ -23,7 +23,7 @@ import { endsInTime } from "./time_limit.ts";
 /** How many commands of the deployed build are tried on each state. */
 const OLD_CALLS = 50;
 const UNLISTED_RULE = "The nodes would refuse such calls, which old processes send during the deploy";
-const BUG_RULE = "Fix this mistake in the new file. If the call or its items have changed, convert them in a version";
+const BUG_RULE = "Fix this mistake in the new build. If the call or its items have changed, convert them in a version";
 
 export class DeployCheck {
   readonly #newest: TestedDefinition;
@@ -46,7 +46,7 @@ export class DeployCheck {
     const record = { collections, misfits: listMisfits(undefined, misfitsIn(indexes.tasks), false) };
     const objectionIn = (state: string) => objectionTo(checkedData(this.createMachine, state), record);
     const found = objectionIn(before) ?? objectionIn(after);
-    return found && { what: describeObjection(found), why: `The new file does not fit the data: ${found.next}` };
+    return found && { what: describeObjection(found), why: `The new build does not fit the data: ${found.next}` };
   }
 
   /** This also covers queries, which `sample` does not make. */
@@ -79,7 +79,7 @@ export class DeployCheck {
       }
       const kind = kindOfCode(code);
       if ((kind !== "argument" && kind !== "bug") || !tryOld(call.unbound).applied) continue;
-      const what = `the new file rejects a call of ${call.name} that the deployed one accepts: ` +
+      const what = `the new build rejects a call of ${call.name} that the deployed one accepts: ` +
         `${describeThrown(error)}, for ${excerpt(call.unbound, 100)}`;
       const change = code === "unknown_name" ? "{ as: NEW_NAME }" : "{ argument: convert }";
       const example = versionExample(this.#newest, this.#deployed, "calls", `{ ${call.name}: ${change} }`);

@@ -28,8 +28,8 @@ export const CHECK_FAILED = "The state machine's check() failed";
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const TIMER_RULE = "A timer that fails leaves its work undone, and stays for an operator: fix what makes it fail. " +
   "If another command has made the timer obsolete, that command should cancel it";
-const OLD_TIMER_RULE = "The timer would wait for another file: convert it in calls, or with eachTimer";
-const OLD_CALL_RULE = "The new file must run the calls of the deployed one, which old processes send during a deploy";
+const OLD_TIMER_RULE = "The timer would wait for another build: convert it in calls, or with eachTimer";
+const OLD_CALL_RULE = "The new build must run the calls of the deployed one, which old processes send during a deploy";
 const BUG_RULE =
   "The caller would get a failure of kind bug: fix the command, or the one that has stored what it reads";
 const BUILT_IN_RULE = "Look for a missing item or field. To refuse a command whose argument is wrong, throw an Error";

@@ -21,7 +21,7 @@ export type { Failure };
 const ROUNDS = [...Array<number>(10).fill(MIN_ROUND), 1_800];
 /** Maximum number of replays while shrinking a failing command sequence. */
 const MAX_SHRINK_ATTEMPTS = 400;
-const OLD_CALL_HINT = "A command with @ comes from the deployed file: if it has changed, convert it in calls.";
+const OLD_CALL_HINT = "A command with @ comes from the deployed build: if it has changed, convert it in calls.";
 
 interface DryRunResult {
   readonly mistake: Failure | null;

@@ -13,7 +13,7 @@ import { tallyLines } from "./tallies.ts";
 
 const VARIES = "gave another result when it ran again on the same state. That is fine for random values, " +
   "but a variable outside the state differs between nodes, and is lost in a restart";
-const NO_OLD_DATA = "The file of --from already has that version, or its sample makes no data for a step";
+const NO_OLD_DATA = "The build of --from already has that version, or its sample makes no data for a step";
 const NO_SAMPLE =
   "note: the state machine has no sample(random, state) to generate commands, so their arguments are guessed";
 
@@ -40,7 +40,7 @@ export function reportDryRun(
   // Endless promises are a bug too, so they must show before the verdict.
   finishPromises?.();
   if (mistake === null && migrations.untried.length > 0) {
-    const why = createDeployed ? NO_OLD_DATA : "Name the deployed file with --from OLD.ts";
+    const why = createDeployed ? NO_OLD_DATA : "Name the deployed build with --from OLD.ts";
     terminal.note(`note: migrations not tested: ${migrations.untried.join(", ")}. ${why}`);
   }
   for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));

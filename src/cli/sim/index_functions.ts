@@ -19,7 +19,7 @@ const PURITY_RULE =
 const TOTALITY_RULE =
   "An index function must give a valid key for every item, or undefined if scans are not to find it";
 export const OLD_ITEM_RULE =
-  "An index function must accept the items of the deployed file: if their shape has changed, " +
+  "An index function must accept the items of the deployed build: if their shape has changed, " +
   "add a migration in a new version, because scans would miss an item for which the function returns undefined";
 
 type IndexMistake = Readonly<{ what: string; why: string; cause?: unknown }>;

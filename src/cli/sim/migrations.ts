@@ -19,7 +19,7 @@ export async function loadDeployed(path: string, machine: Replicable | undefined
   const { definition } = Object(deployed);
   if (definition.name !== name) {
     throw new UsageError(
-      `the machine is called ${JSON.stringify(name)} in the new file, but ${JSON.stringify(definition.name)} in ` +
+      `the machine is called ${JSON.stringify(name)} in the new build, but ${JSON.stringify(definition.name)} in ` +
         `${path}: a deploy cannot rename it, so correct the name, or give --from another file`,
     );
   }

@@ -55,7 +55,7 @@ function changedFields(name: string, old: readonly unknown[], own: readonly unkn
   const missing = [...commonFields(own).difference(commonFields(old))].join(", ");
   if (missing === "") return null;
   const unused = [...commonFields(old).difference(new Set(own.flatMap(fieldsOf)))].join(", ");
-  const lack = `Old items of ${name} lack ${missing}, which the new file always writes`;
+  const lack = `Old items of ${name} lack ${missing}, which the new build always writes`;
   // A default for a renamed field would hide the old values.
   return unused === ""
     ? `${lack}. Add a version that fills it in: ${example}. ${ONLY_IF_NEW}, with a default where it is read`

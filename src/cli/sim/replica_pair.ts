@@ -25,7 +25,7 @@ const REPETITIONS = 20;
 const MAX_STATE_BYTES = 50_000;
 /** Stands for the deploy of the new build in a list of commands. */
 export const UPGRADE = "upgrade";
-const DEPLOY_RULE = "The new file must take over all data that the deployed one can write";
+const DEPLOY_RULE = "The new build must take over all data that the deployed one can write";
 const DIVERGENCE_RULE = "All state must be in the collections: a variable outside is not replicated";
 
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */

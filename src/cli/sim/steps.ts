@@ -17,7 +17,7 @@ export const LONGEST_PAUSE: string = [...PAUSES.keys()].at(-1)!;
 /** Each has its own random numbers, which shrinking therefore leaves alone. */
 export const WORKERS: readonly string[] = Array.from({ length: 15 }, (_, index) => `(worker ${index + 1} runs)`);
 const RESULT_RULE = "The sample of an action must return a command of the machine, or nothing";
-const ARGUMENT_RULE = "The new file must accept the actions that the deployed one has scheduled";
+const ARGUMENT_RULE = "The new build must accept the actions that the deployed one has scheduled";
 
 export type Outcome = Readonly<{ response: string; refusal: string | null }>;
 type Run = (command: string) => Diagnosis | Outcome;

@@ -85,10 +85,10 @@ function machine(answers: readonly Answer[]): string[] {
   const { name, version, next, lacking } = report;
   const runs = `machine: ${name}, version ${version}`;
   if (next !== null && answers.some(({ troubles }) => troubles.some(({ code }) => code === "switch_failed"))) {
-    return [`${runs}; a majority has a new file, but the switch to it has failed`];
+    return [`${runs}; a majority has a new build, but the switch to it has failed`];
   }
   if (lacking.length === 0) return [runs];
-  return [`${runs}; version ${next} needs the new file on a majority (not yet on ${lacking.join(", ")})`];
+  return [`${runs}; version ${next} needs the new build on a majority (not yet on ${lacking.join(", ")})`];
 }
 
 const ACTIVITIES: Readonly<Record<string, string>> = {

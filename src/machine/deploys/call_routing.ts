@@ -233,8 +233,8 @@ export class CallRouting {
         !this.#missing(this.#callsOf(this.node.membership.heartbeats.of(peer)!), call).includes(name)
       );
     if (missing.length === 0 || !(isUninformed || missing.every(isDeployed))) return null;
-    const text = `the file of node ${self} lacks ${shortName(missing[0]!)}, which another member may have`;
-    return REFUSALS.unavailable(`${text}: try again once all have the same file`);
+    const text = `the build of node ${self} lacks ${shortName(missing[0]!)}, which another member may have`;
+    return REFUSALS.unavailable(`${text}: try again once all have the same build`);
   }
 
   /**

@@ -31,7 +31,7 @@ export interface DataVersion {
 const STARTING: Blocker = {
   kind: "newer",
   text: "the state machine has not started yet",
-  next: "wait until a majority has the same file, and see paxos status",
+  next: "wait until a majority has the same build, and see paxos status",
 };
 
 const OTHER_BUILD: Blocker = {

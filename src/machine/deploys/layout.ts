@@ -120,9 +120,9 @@ export function awaitsShape(steps: readonly PendingStep[], name: string): boolea
 
 /** Returns why a build cannot run calls on data with this version and layout; `null` if it can. */
 export function blockerOf(model: Declared, version: number, { steps }: Layout): Blocker | null {
-  const versions = `the state machine's file has version ${model.version}, and its data has version ${version}`;
+  const versions = `the state machine's build has version ${model.version}, and its data has version ${version}`;
   if (model.version < version) {
-    return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
+    return { kind: "older", text: versions, next: "deploy the newer build, or restore an older backup" };
   }
   if (version < model.oldest) {
     const next = `put version ${model.oldest} into versions`;
@@ -130,7 +130,7 @@ export function blockerOf(model: Declared, version: number, { steps }: Layout): 
   }
   const lost = steps.find(({ id }) => !model.steps.some((step) => step.id === id));
   if (lost !== undefined) {
-    const text = `migration ${lost.version} is unfinished, and the file lacks it or has other steps for it`;
+    const text = `migration ${lost.version} is unfinished, and the build lacks it or has other steps for it`;
     return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
   }
   if (model.version > version) {

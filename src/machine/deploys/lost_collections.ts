@@ -35,6 +35,6 @@ export function lostCollectionFindings(
 ): FindingReport<FindingCode>[] {
   const lost = state.dataVersion.isRestoring || state.dataVersion.blocker !== null ? [] : lostCollections(state);
   if (lost.length === 0) return [];
-  const text = `the file of node ${name} does not declare ${listOf(lost)}, so its calls cannot see those stored items`;
+  const text = `the build of node ${name} does not declare ${listOf(lost)}, so its calls cannot see those stored items`;
   return [{ code: "undeclared_collection", text, next: lostCollectionAdvice(lost[0]!) }];
 }

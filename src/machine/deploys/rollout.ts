@@ -22,7 +22,7 @@ const MIGRATING: Blocker = {
 /** It counts as a mistake, so that peers route calls around the node, and do not count it as ready. */
 const ON_TRIAL: Blocker = {
   kind: "mistake",
-  text: "the node's new file is not known to fit the data",
+  text: "the node's new build is not known to fit the data",
   next: "try again, and see paxos status",
 };
 
@@ -77,8 +77,8 @@ export class Rollout {
     if (this.isSettled || !this.trial.holdsCalls) return null;
     const { objection } = this.trial;
     if (objection === null) return ON_TRIAL;
-    const text = `the node's file does not fit the data, because ${objection.summary}`;
-    return { kind: "mistake", text, next: "see paxos status, and correct the file or the items, or restore others" };
+    const text = `the node's build does not fit the data, because ${objection.summary}`;
+    return { kind: "mistake", text, next: "see paxos status, and correct the build or the items, or restore others" };
   }
 
   /** Whether timers and a switch must wait for this node's indexes, or be left to a peer. */

@@ -94,12 +94,12 @@ export function rolloutTroubles(node: MachineNode, rollout: Rollout, awaited: re
   // `trialTroubles` says why.
   if (rollout.trial.holdsCalls) return [];
   if (blocker?.kind === "mistake") {
-    const text = `the file of node ${name} has a mistake: ${blocker.text}`;
+    const text = `the build of node ${name} has a mistake: ${blocker.text}`;
     return [diagnostic("migration_mistake", name, text, blocker.next)];
   }
   if (blocker?.kind === "older" && hasOlderMajority(node)) {
-    const text = `a majority, including node ${name}, has files that are older than the data`;
-    return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
+    const text = `a majority, including node ${name}, has builds that are older than the data`;
+    return [diagnostic("older_majority", name, text, "deploy the newer build, or restore a backup of the old version")];
   }
   const { version } = state.program.model;
   // A failed switch is reported only while a majority is still ready for it, which `work` shows. `switch_failed` stops
@@ -127,12 +127,12 @@ function failureOf(
     ? "deploy a further version whose data corrects the items"
     : "fix the function and restart the nodes";
   const [what, next] = causeOfCode(code) === "no_room"
-    ? ["waits for room", `delete keys, or ${remedy}`]
+    ? ["waits for space", `delete keys, or ${remedy}`]
     : ["has halted", fix + otherRemedy(text)];
   const description = `to version ${version} ${what} (${error})`;
   return work === "page"
     ? diagnostic("migration_halted", null, `the migration ${description}`, next)
-    : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
+    : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old build, ${next}`);
 }
 
 /**
@@ -172,7 +172,7 @@ export function unusableBuildFindings(
   return [{
     code: isServed ? `${blocker.kind}_file` : "no_usable_file",
     text: `node ${name} ${what}: ${blocker.text}`,
-    next: conflict ?? (isNewer ? "deploy the same file to a majority" : blocker.next),
+    next: conflict ?? (isNewer ? "deploy the same build to a majority" : blocker.next),
   }];
 }
 

@@ -12,11 +12,11 @@ const LOG_INTERVAL_MS = 60_000;
 export function trialTroubles({ name, state }: MachineNode, trial: BuildTrial): Diagnostic[] {
   const { objection } = trial;
   if (objection !== null) {
-    const text = `node ${name} runs no calls, because its file does not fit the data: ${describeObjection(objection)}`;
+    const text = `node ${name} runs no calls, because its build does not fit the data: ${describeObjection(objection)}`;
     return [diagnostic("unfit_file", name, text, objection.next)];
   }
   if (trial.holdsCalls || (trial.isPending && trial.isChecking)) {
-    return [diagnostic("checking_items", name, `node ${name} is comparing its file with the data`, "wait a moment")];
+    return [diagnostic("checking_items", name, `node ${name} is comparing its build with the data`, "wait a moment")];
   }
   // Only the build that runs the calls has to live with the items.
   const misfits = trial.isChecking || state.dataVersion.blocker !== null ? [] : trial.misfits;

@@ -68,7 +68,7 @@ export class IndexHealth {
         failedItems > 1 ? `${failedItems} items` : "an item"
       } (${key}: ${error})`;
       // A command's `set` would wait for a unique index.
-      const next = "go back to the old file, deploy one that handles or migrates the item, " +
+      const next = "go back to the old build, deploy one that handles or migrates the item, " +
         `or change it with ${definition.splitUnique ? "" : "a command or "}\`paxos kv put|del --repair KEY\``;
       return diagnostic(code, name, text, next);
     });

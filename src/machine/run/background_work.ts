@@ -233,7 +233,7 @@ export class BackgroundWork {
       if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
       this.#loggedAtMs = env.now();
       const textFor = (shown: string): string =>
-        `the timer ${shown} waits for room: delete keys, raise the quota, or see paxos doctor`;
+        `the timer ${shown} waits for space: delete keys, raise the quota, or see paxos doctor`;
       const redactedText = textFor(`${call.key} (${commandOf(call.text)})`);
       out.put({ kind: "trouble", text: textFor(describeText(call.text, MAX_LOGGED)), redactedText });
     }

@@ -50,7 +50,7 @@ export class TimerAudit {
     const commands = names.filter((name) => !this.#actions.has(name) && !isReported(name));
     const actions = names.filter((name) => this.#actions.has(name));
     const stranded = (what: string, next: string): FindingReport<FindingCode> => (
-      { code: "missing_command", text: `the file of node ${this.node.name} cannot run the waiting ${what}`, next }
+      { code: "missing_command", text: `the build of node ${this.node.name} cannot run the waiting ${what}`, next }
     );
     const findings: FindingReport<FindingCode>[] = [];
     if (commands.length > 0) {

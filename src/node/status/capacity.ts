@@ -234,7 +234,10 @@ function describeWithAdvice(
 /** Describes why the cluster refuses growth, for the log and `doctor`. */
 export function describeLowSpace(low: readonly LowResource[], isStoreMinor: boolean): { text: string; next: string } {
   const { text, next } = describeWithAdvice(low, [], isStoreMinor ? FIND_USER : null);
-  return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
+  return {
+    text: `the store has little or no space to grow, because ${text}; writes that do not fit are refused`,
+    next,
+  };
 }
 
 /** Explains the refusal of a write. */

@@ -101,7 +101,7 @@ const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> =
     "the state machine has no such command",
     "deploy it again, or run `paxos machine cancel OLD --state all` or `paxos machine retry OLD --as NEW`",
   ],
-  no_room: ["the store has no room for their writes", "delete keys, or raise the quota"],
+  no_room: ["the store has no space for their writes", "delete keys, or raise the quota"],
   unavailable: [
     "they need an index or an item that a migration has yet to complete, have exceeded the time limit once, " +
     "or are older than a version that neither converts nor lists them",
@@ -167,7 +167,7 @@ function timerFindings(report: TimerReport): TimerFinding[] {
         listed(names.slice(0, actionNames), actionNames),
     timers: timers > 0 && `${timers} ${timers === 1 ? "timer has" : "timers have"} failed` +
         (commands.length > 0 ? `, including calls of ${commands.join(", ")}` : "") +
-        (dropped > 0 ? ` (${dropped} dropped to save room)` : ""),
+        (dropped > 0 ? ` (${dropped} dropped to save space)` : ""),
   }).filter(([, text]) => text);
   if (failures.length === 0) return findings;
   const text = failures.map(([, text]) => text).join(", and ");

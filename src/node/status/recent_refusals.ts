@@ -32,10 +32,10 @@ export class RecentRefusals {
 
 const EXHAUSTIBLE = {
   sessions: ["client sessions", "find the program that opens a client for each write, and let it reuse one"],
-  queue: ["room for waiting updates", "find out who writes so much, or what slows the disks and links"],
-  reads: ["room for waiting reads", "find out who reads so much, or spread the clients over more nodes"],
-  watchers: ["room for watchers", "look for a program that leaks watches, or spread the clients over more nodes"],
-  results: ["room for the long results of commands", "let commands return less, or reuse clients"],
+  queue: ["capacity for waiting updates", "find out who writes so much, or what slows the disks and links"],
+  reads: ["capacity for waiting reads", "find out who reads so much, or spread the clients over more nodes"],
+  watchers: ["capacity for watchers", "look for a program that leaks watches, or spread the clients over more nodes"],
+  results: ["memory for the long results of commands", "let commands return less, or reuse clients"],
   tcp_connections: ["open files for TCP connections", "look for a leak of clients, or raise the open-file limit"],
 } as const;
 

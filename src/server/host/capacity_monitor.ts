@@ -62,7 +62,7 @@ export class CapacityMonitor {
     if (status.noRoom !== undefined) this.#outOfSpaceAtMs = nowMs;
     else if (this.#outOfSpaceAtMs !== null && nowMs - this.#outOfSpaceAtMs >= SETTLED_MS) {
       this.#outOfSpaceAtMs = null;
-      this.log({ kind: "notice", text: "the store has room to grow again" });
+      this.log({ kind: "notice", text: "the store has space to grow again" });
     }
   }
 }

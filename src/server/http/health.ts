@@ -115,7 +115,7 @@ export class Health {
     if (unusable) return text(503, this.#reason(unusable, unusable.next), TRY_AGAIN);
     if (isReady && check === "serving" && status.machine?.serving === false) {
       const versions =
-        `the file has version ${status.machine.file?.version}, and the data version ${status.machine.version}`;
+        `the build has version ${status.machine.file?.version}, and the data version ${status.machine.version}`;
       return text(503, `${versions}: finish the deploy`, TRY_AGAIN);
     }
     return isReady ? text(200, "ok") : text(503, reasons, TRY_AGAIN);

@@ -170,7 +170,11 @@ function statusGauges(name: string, status: StatusResult, namesTokens: boolean):
     ...usage === undefined ? [] : [
       gauge("paxos_store_bytes", "Size of the replicated state", usage.bytes),
       gauge("paxos_store_limit_bytes", "Size at which the store is full", usage.maxBytes),
-      gauge("paxos_store_no_room", "Whether the hosts lack room for the store to grow", Number("noRoom" in status)),
+      gauge(
+        "paxos_store_no_room",
+        "Whether the hosts lack disk space or memory for the store to grow",
+        Number("noRoom" in status),
+      ),
       gauge("paxos_store_keys", "Number of keys", usage.keys),
       gauge("paxos_store_leases", "Number of key leases and Consul sessions", usage.leases),
       gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes),

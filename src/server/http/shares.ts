@@ -22,7 +22,7 @@ const RESOURCES = {
     next: "look for a leak in that application, or raise the open-file limit (LimitNOFILE=)",
   },
   /** Requests in progress, including long polls. */
-  requests: { limit: 10_000, what: "room for requests", next: FIND_LEAK },
+  requests: { limit: 10_000, what: "capacity for requests", next: FIND_LEAK },
   polls: { limit: MAX_LONG_POLLS, preempts: true, what: "long polls", next: FIND_LEAK },
   /**
    * The limit is what the node's own client sends at once. It would queue further writes in order of arrival,
@@ -30,21 +30,21 @@ const RESOURCES = {
    */
   writes: {
     limit: MAX_OUTSTANDING,
-    what: "room for writes in progress",
+    what: "capacity for writes in progress",
     next: "find out why that application writes so much, or what slows the cluster",
   },
   upload_bytes: { limit: 4_000_000, what: "memory for uploads", next: FIND_STALL },
   download_bytes: { limit: 4_000_000, what: "memory for downloads", next: FIND_STALL },
   /** Each streamed list holds one page. */
-  lists: { limit: 32, what: "room for large lists", next: FIND_STALL },
+  lists: { limit: 32, what: "capacity for large lists", next: FIND_STALL },
   /** Each read of `/history` scans the whole history, and may hold megabytes. */
-  histories: { limit: 8, what: "room for reads of /history", next: FIND_LEAK },
+  histories: { limit: 8, what: "capacity for reads of /history", next: FIND_LEAK },
   /**
    * Readers of `/events` who may see values have their own pool, so that those who get redacted events cannot use up
    * their places.
    */
-  event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
-  redacted_event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
+  event_readers: { limit: 16, preempts: true, what: "capacity for readers of /events", next: FIND_LEAK },
+  redacted_event_readers: { limit: 16, preempts: true, what: "capacity for readers of /events", next: FIND_LEAK },
 } as const;
 
 const CONNECTION_MEMORY = {

@@ -12,7 +12,7 @@ Deno.test("a migration that does not fit on the disks names the nodes that are s
   cluster.Machine = machine({ ...CENTS, versions: { 2: { data, calls: {} } } });
   cluster.restart(NAMES, { measureSpace: () => ({ resource: "disk", spareWeight: 0 }) });
   const { text, advice } = await observe(cluster);
-  assertStringIncludes(text, "the switch to version 2 waits for room (nodes A, B, C are short of disk space)");
+  assertStringIncludes(text, "the switch to version 2 waits for space (nodes A, B, C are short of disk space)");
   assertStringIncludes(advice, "delete keys, or give the nodes what they lack");
   assert(cluster.logged("version 2 has halted: nodes A, B, C are short of disk space").length > 0);
   assertEquals(cluster.logged("steps["), []);

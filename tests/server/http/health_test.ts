@@ -176,8 +176,8 @@ Deno.test("a node that awaits the upgrade of its peers is ready only if it could
   for (const version of [1, 4]) {
     assertStringIncludes(await readyz({ machine: { version: 3, file: { version } } }), "503 node A has version");
   }
-  const unfit = { code: "unfit_file", about: "A", text: "its file does not fit" };
-  assertEquals(await readyz({ troubles: [awaitsB, unfit] }), "503 its file does not fit\n");
+  const unfit = { code: "unfit_file", about: "A", text: "its build does not fit" };
+  assertEquals(await readyz({ troubles: [awaitsB, unfit] }), "503 its build does not fit\n");
 });
 
 systemTest(
