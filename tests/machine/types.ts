@@ -127,3 +127,19 @@ export const withFourParameters = {
   // @ts-expect-error: The timers are in the third.
   close: (_: unknown, _id: string, _moment: unknown, _timers: unknown) => {},
 } satisfies CommandsOf<typeof collections>;
+
+/** A bound could not tell the rest of a longer index key from the key of an item. */
+export function scanIndexes(): void {
+  const declared = collection<[string, number], { state: string; due?: number; tags: string[] }>()
+    .index("fixed", ({ state, due }, key) => due ? [state, due, ...key] : [false, state, ...key])
+    .index("sparse", ({ due }) => due ? [due] : undefined)
+    .index("optional", ({ state, due }) => due ? [state, due] : [state])
+    .index("open", ({ state, tags }) => [state, ...tags]);
+  const tasks = declared.type!;
+  tasks.fixed.scan({ from: ["open", 100] });
+  tasks.sparse.count({ from: [100] });
+  // @ts-expect-error: The keys have two lengths.
+  tasks.optional.scan({ from: ["open", 100] });
+  // @ts-expect-error: The keys have any length.
+  tasks.open.count({ prefix: ["open", "urgent"] });
+}

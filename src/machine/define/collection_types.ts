@@ -91,6 +91,12 @@ export interface Countable<K extends Key | IndexKey> {
   count(range?: Range<K>): number;
 }
 
+/** Refuses to read an index with keys of several lengths: a bound could not tell where the item's key begins. */
+export type IfOneLength<Length, Reader, All = Length> = Length extends unknown
+  ? [number extends Length ? "any" : All] extends [Length] ? Reader
+  : "give all keys of this index the same length: pad the shorter ones, for example with false"
+  : never;
+
 /** An index key followed by the key of an item. */
 export type IndexBound<Parts extends IndexKey, K extends Key> = readonly [
   ...Parts,
@@ -153,7 +159,8 @@ export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> 
   ): CollectionDeclaration<
     K,
     Value,
-    Indexes & { readonly [_ in Name]: Index<Parts, K, Value> & Countable<IndexBound<Parts, K>> }
+    & Indexes
+    & { readonly [_ in Name]: IfOneLength<Parts["length"], Index<Parts, K, Value> & Countable<IndexBound<Parts, K>>> }
   >;
 }
 
@@ -196,7 +203,7 @@ export interface Timers {
     name: string,
     ...argument: Given & JsonArgument<Given[0], Later>
   ): string;
-  /** Removes a waiting timer or an unfinished action, and returns whether there was one. */
+  /** Removes a waiting or failed timer, or an unfinished action, and returns whether there was one. */
   cancel(id: string | undefined): boolean;
 }
 

@@ -37,7 +37,8 @@ function bank(version: number, options: Options = {}): Build & Subject {
   const unit = UNITS[version]!;
   const inEuros = (pairs: [string, number][]) => pairs.map(([name, amount]) => [name, amount / unit]);
   const plain = collection<string, number>();
-  const sorted = plain.index("byAmount", (amount) => reindexed ? [true, amount / 4 - 1] : [amount]);
+  // The length differs only between builds.
+  const sorted = plain.index("byAmount", (amount) => (reindexed ? [true, amount / 4 - 1] : [amount]) as [number]);
   const both = sorted.index("odd", (amount) => amount / unit % 2 === 1 ? [1] : undefined);
   const calls = sameCalls("pay", "all", "richest", "odd", ...canClose ? ["close"] : []);
   const { definition } = machine({
