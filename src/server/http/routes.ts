@@ -9,7 +9,7 @@ import { type HttpResponse, json } from "./responses.ts";
 import { historyRoute, jobsRoute, leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
 import { type UiFiles, uiResponse } from "./ui_route.ts";
 import type { ValueService } from "./value_service.ts";
-import type { HttpRequest } from "./requests.ts";
+import { type HttpRequest, RequestError } from "./requests.ts";
 
 /** The handlers that keep state between requests. */
 export interface Handlers {
@@ -35,12 +35,25 @@ export interface RouteEntry {
   ) => HttpResponse | Promise<HttpResponse>;
 }
 
-const values: RouteEntry = {
-  answer: (access, request, url, { values }) =>
-    url.pathname === "/values" && url.searchParams.has("prefix")
-      ? prefixRoute(access, request, url)
-      : values.answer(request, url, access),
-};
+const NO_IDEMPOTENCY = "only /commands/NAME supports Idempotency-Key, so a repeat of this write would run again: " +
+  "remove the header, and use a condition, such as If-Match, ?cas or a check step in /txn";
+
+/** Returns a route whose writes keep no answers, and so refuse a caller that relies on an idempotency key. */
+function withoutIdempotency(answer: RouteEntry["answer"]): RouteEntry {
+  return {
+    answer(access, request, url, handlers) {
+      const isWrite = request.method !== "GET" && request.method !== "HEAD";
+      if (isWrite && request.headers.get("idempotency-key") !== null) throw new RequestError(NO_IDEMPOTENCY);
+      return answer(access, request, url, handlers);
+    },
+  };
+}
+
+const values = withoutIdempotency((access, request, url, { values }) =>
+  url.pathname === "/values" && url.searchParams.has("prefix")
+    ? prefixRoute(access, request, url)
+    : values.answer(request, url, access)
+);
 
 const page: RouteEntry = {
   audience: "public",
@@ -68,9 +81,9 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/values/", values],
   ["/changes", { answer: changesRoute }],
   ["/history", { isReadOnly: true, answer: historyRoute }],
-  ["/txn", { answer: transactionRoute }],
-  ["/leases", { answer: leaseRoute }],
-  ["/leases/", { answer: leaseRoute }],
+  ["/txn", withoutIdempotency(transactionRoute)],
+  ["/leases", withoutIdempotency(leaseRoute)],
+  ["/leases/", withoutIdempotency(leaseRoute)],
   ["/commands/", { answer: commandRoute }],
   ["/queries/", { isReadOnly: true, answer: queryRoute }],
   ["/jobs", { isReadOnly: true, answer: jobsRoute }],

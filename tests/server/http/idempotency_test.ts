@@ -48,3 +48,27 @@ systemTest("a repeated request gets its token's first answer, by the header or t
   await machine.do("add", "b", { idempotencyKey: undefined });
   assertEquals(await answerOf(machine.ask("counts")), { a: 2, b: 1 });
 });
+
+systemTest("a native write that would ignore an idempotency key is refused, and changes nothing", async () => {
+  await using cluster = await HttpCluster.start({ size: 2 });
+  const keyed = { "idempotency-key": "once" };
+  await cluster.ask("PUT", "/values/k", { body: "old" });
+  await cluster.ask("POST", "/txn", { body: '[{"op":"grant","lease":"l"}]' });
+  const writes = [
+    ["PUT", "/values/k", "new"],
+    ["PUT", "/value", "new"],
+    ["DELETE", "/values/k"],
+    ["DELETE", "/values?prefix=k"],
+    ["POST", "/txn", '[{"op":"set","key":"k","value":"new"}]'],
+    ["POST", "/leases?ttl=30s"],
+    ["PUT", "/leases/l"],
+    ["DELETE", "/leases/l"],
+  ] as const;
+  for (const [method, path, body] of writes) {
+    const [status, , text] = await cluster.ask(method, path, { ...keyed, ...(body && { body }) });
+    assertEquals([status, text.includes("use a condition")], [400, true], `${method} ${path}`);
+  }
+  const [status, , value] = await cluster.ask("GET", "/values/k", keyed);
+  assertEquals([status, value], [200, "old"]);
+  assertEquals((await cluster.ask("PUT", "/v1/kv/k", { ...keyed, body: "new" }))[0], 200);
+});
