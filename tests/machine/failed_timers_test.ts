@@ -27,6 +27,7 @@ const MAIL = machineOptions({
       throw new Error("the customer does not exist any more, so the reminder cannot be sent");
     },
     idle() {},
+    cancel: (_, id: string, { timers }) => timers.cancel(id),
   },
   queries: { sent: ({ counts }) => counts.get("sent") },
 });
@@ -80,6 +81,17 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals([cluster.everywhere("sent"), findingsOf(cluster)], [2, []]);
   });
 }
+
+Deno.test("a command cancels a failed timer, so that no retry runs it", () => {
+  const cluster = new MachineCluster(Mail);
+  const id = plan(cluster, 2, 10, "send");
+  cluster.run(1000);
+  assertEquals(cluster.everywhere(".timers", { state: "failed" }).timers.length, 2);
+  const cancelled = [cluster.command("cancel", id).text, cluster.command("cancel", id).text];
+  cluster.command("repair");
+  assertEquals([pages(cluster, ".timers.retry", { name: "send" }), cluster.everywhere("sent")], [[1], 1]);
+  assertEquals(cancelled, ["true", "false"]);
+});
 
 Deno.test("timers beyond one page are retried once each, and cancelled by name in a full store", () => {
   const cluster = new MachineCluster(Mail);

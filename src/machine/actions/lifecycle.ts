@@ -25,7 +25,7 @@
 import { CLAIM_MS } from "./worker_protocol.ts";
 import { fnv1a } from "../../common/hash.ts";
 import type { Keys, Program } from "../program.ts";
-import { actionOfResult, KEPT_PREFIX, removeHold, resultKey, withVersion } from "../timers/timer_rows.ts";
+import { actionOfResult, deleteTimer, resultKey, withVersion } from "../timers/timer_rows.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import { type Action, ACTION_PREFIX, deleteAction, isRunning, RESULT_PREFIX, updateAction } from "./rows.ts";
 import { isUntried, MAX_SHARED, sharedKey, writeShared } from "./shared_claims.ts";
@@ -172,10 +172,8 @@ export function cancelAction(keys: Keys, id: string): boolean {
   }
   const timerId = resultTimerOf(keys, id);
   if (timerId === null) return false;
-  const rows = [TIMER_PREFIX + timerId, KEPT_PREFIX + timerId].filter((key) => keys.peek(key) !== null);
-  for (const key of [...rows, RESULT_PREFIX + id]) keys.set(key, null);
-  removeHold(keys, timerId);
-  return rows.length > 0;
+  keys.set(RESULT_PREFIX + id, null);
+  return deleteTimer(keys, timerId);
 }
 
 export function newAction(id: string, at: number, call: string, { attempts, retryMs }: RetryPolicy): Action {

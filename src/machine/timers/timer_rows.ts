@@ -85,6 +85,16 @@ export function timelessKey(key: string): string {
   return action === null ? key : resultKey(0, action);
 }
 
+/** Deletes a timer, whether it is waiting or has failed, and returns whether it existed. */
+export function deleteTimer(keys: Keys, id: string): boolean {
+  const key = [TIMER_PREFIX, FAILED_PREFIX, KEPT_PREFIX].map((prefix) => prefix + id)
+    .find((key) => keys.get(key) !== null);
+  if (key === undefined) return false;
+  keys.set(key, null);
+  removeHold(keys, id);
+  return true;
+}
+
 /** Returns the key that a timer has once it has failed. */
 function failedKeyOf(id: string): string {
   return (actionOfResult(id) === null ? FAILED_PREFIX : KEPT_PREFIX) + id;

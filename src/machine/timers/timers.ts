@@ -1,4 +1,4 @@
-import { addHold, paddedTime, removeHold, SALT_KEY, TIME_DIGITS, withVersion } from "./timer_rows.ts";
+import { addHold, deleteTimer, paddedTime, SALT_KEY, TIME_DIGITS, withVersion } from "./timer_rows.ts";
 import type { DeployRecord, Keys } from "../program.ts";
 import { TIMER_PREFIX } from "../machine_keys.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
@@ -83,12 +83,8 @@ export function timersOf(
       if (typeof id !== "string") return false;
       let existed = false;
       keys.atomically(() => {
-        existed = cancelAction(keys, id);
-        if (existed || keys.get(TIMER_PREFIX + id) === null) return;
-        keys.set(TIMER_PREFIX + id, null);
+        existed = cancelAction(keys, id) || deleteTimer(keys, id);
         endRecording(keys, id);
-        removeHold(keys, id);
-        existed = true;
       });
       return existed;
     },
