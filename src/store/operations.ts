@@ -22,7 +22,7 @@ export interface Policy {
   readonly reserveBytes?: number;
   /** The same for the limit on the number of keys. */
   readonly reserveKeys?: number;
-  /** Whether it may replace the holder of an election with data. */
+  /** Whether it may replace the holder of an election with data, or revoke the lease that states its TTL. */
   readonly overwritesElections?: boolean;
 }
 

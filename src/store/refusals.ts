@@ -237,6 +237,10 @@ export const REFUSALS = {
     code: "election_key",
     text: `the key ${quote(key)} belongs to paxos elect or acquire: use another key, or delete it to evict its holder`,
   }),
+  electionLease: () => ({
+    code: "election_key",
+    text: "the lease tells the contenders of an election how long to wait: to evict the holder, delete its key instead",
+  }),
   restoring: () => ({
     code: "restoring",
     text: "a restore of the state machine is unfinished: wait for it, or run paxos restore again",

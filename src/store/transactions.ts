@@ -6,7 +6,7 @@ import type { Policy } from "./operations.ts";
 import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "./refusals.ts";
 import { attributesOf, isElectionFlags, isUnchanged, pickContent } from "./rows/row.ts";
 import type { KeyAttributes, SetStep, Step } from "./steps.ts";
-import type { Store } from "./store.ts";
+import type { Store, StoredLease } from "./store.ts";
 
 /** What the steps of one operation share. */
 type Scope = Readonly<{ store: Store; revision: number; policy: Policy }>;
@@ -43,6 +43,12 @@ function overwritesElection({ store, policy }: Scope, key: string, flags: string
   return isElection && !isElectionFlags(flags) && !policy.overwritesElections;
 }
 
+/** Whether the holder of an election publishes its TTL in this lease. Without it, a contender would start too early. */
+function statesElectionTtl(scope: Scope, { id, behavior, endsWhenEmpty }: StoredLease): boolean {
+  const keys = behavior === "release" && endsWhenEmpty ? scope.store.contents.keysByLease.get(id) : undefined;
+  return [...keys ?? []].some((key) => overwritesElection(scope, key, undefined));
+}
+
 function run(scope: Scope, step: Step): FailedStep | Refusal | null {
   const { store, revision } = scope;
   switch (step.op) {
@@ -62,6 +68,7 @@ function run(scope: Scope, step: Step): FailedStep | Refusal | null {
       const lease = store.lease(step.lease);
       if (lease === undefined) return STEP_FAILURES.noLease(step.lease);
       if (step.op === "renew") store.leases.set(lease.id, { ...lease, revision });
+      else if (statesElectionTtl(scope, lease)) return REFUSALS.electionLease();
       else store.endLease(lease, revision);
       return null;
     }

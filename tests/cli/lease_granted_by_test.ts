@@ -1,3 +1,4 @@
+import { flagsFor, grantFor } from "../../src/client/leases/claim.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
 import { systemTest } from "../permissions.ts";
@@ -38,4 +39,18 @@ systemTest("lease revoke --granted-by ends the leases of that token only, and re
   assertEquals(await json("ab"), [0, { token: "ab", revoked: 2, complete: true }]);
   await Promise.all(["B", "C"].map((name) => it.servers.stop(name)));
   assertEquals(await json("a --timeout 0.1"), [3, { token: "a", revoked: 0, complete: false }]);
+});
+
+systemTest("lease revoke --granted-by passes over the lease that states the TTL of a lock", async () => {
+  await using it = await startWithTokens({ a: { write: ["a/"] } });
+  const claim = { ttlMs: 30_000 };
+  const grant = grantFor(claim)!;
+  const lock = { op: "set", key: "a/lock", value: "me", flags: flagsFor(claim), lease: grant.lease };
+  assertEquals((await it.ask("a", "POST /txn", JSON.stringify([grant, lock]))).status, 200);
+  await it.ask("a", "PUT /values/a/k?ttl=1h", "v");
+  assertEquals(await it.run("lease revoke --granted-by a"), {
+    code: 0,
+    printed: [],
+    noted: ["revoked 1 lease of token a"],
+  });
 });

@@ -95,6 +95,11 @@ const EXAMPLES: { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, t
     "refused",
     'the key "x" belongs to paxos elect or acquire: use another key, or delete it to evict its holder',
   ],
+  electionLease: [
+    [],
+    "refused",
+    "the lease tells the contenders of an election how long to wait: to evict the holder, delete its key instead",
+  ],
   fatal: [[], "refused", "a node has crashed twice while it ran: check it for unbounded use of memory"],
 };
 

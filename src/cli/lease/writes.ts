@@ -115,6 +115,8 @@ async function revokeAll(
     for (let id; failure === null && (id = ids.pop()) !== undefined;) {
       const outcome = await kv.revoke(id, options);
       if (outcome.outcome === "chosen") count++;
+      // The lease of an election ends with its key.
+      else if (outcome.outcome === "not_chosen" && outcome.code === "election_key") continue;
       else if (outcome.outcome === "unknown" || outcome.failure !== "no_lease") failure = failureText(outcome);
     }
   };

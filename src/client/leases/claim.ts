@@ -51,8 +51,8 @@ export function grantFor(claim: Claim | undefined): GrantStep | null {
   if (claim === undefined || claim.fingerprint !== undefined || claim.ttlMs === TTL_MS.usual) return null;
   const ttlMs = Math.ceil(claim.ttlMs);
   const lease = `${claim.isLibrary ? "acquire" : "elect"}-ttl-${ttlMs}ms-${crypto.randomUUID().slice(-12)}`;
-  const name = "TTL of a lock; revoking stops its holder";
-  // Revoking it must not delete the key, which would let a contender start at once.
+  const name = "TTL of a lock";
+  // Its end must not delete the key, which would let a contender start at once.
   return { op: "grant", lease, name, ttlMs: ttlMs + LEASE_MARGIN_MS, behavior: "release", endsWhenEmpty: true };
 }
 

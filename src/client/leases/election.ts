@@ -50,7 +50,7 @@ export function renewalMs(ttlMs: number): number {
 
 /** What a holder reports if its key changes under a valid lease. */
 export const DISPLACED =
-  "the key changed while the lease was valid: it was deleted or taken, its key lease was revoked, or the cluster was recovered. If another holder took over, the two may have overlapped";
+  "the key changed while the lease was valid: it was deleted or taken, or the cluster was recovered. If another holder took over, the two may have overlapped";
 
 export const TOO_SLOW = "the command was not started in time: the writes are too slow for its ttl";
 

@@ -73,14 +73,11 @@ export class HolderWrites implements ValueCalls {
     const holder = `${entry.createRevision} ${value}`;
     // A key that merely expires is ordinary data.
     const keyLease = entry.lockIndex ? keyLeaseOf(entry) : undefined;
-    let claim: Claim | undefined = keyLease === undefined ? claimOf(value, entry) : { ttlMs: 0, keyLease };
+    const claim: Claim | undefined = keyLease === undefined ? claimOf(value, entry) : { ttlMs: 0, keyLease };
     // A key keeps its lock index when it is reused for data, so that alone does not show a released lock.
     const isLockValue = value === "" || entry.flags === CONSUL_LOCK_FLAGS ||
       (last?.holder === holder && !last.isOrdinary);
     const isOrdinary = claim === undefined && !(entry.lockIndex && isLockValue) && !JOB_RECORD.test(value);
-    // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still
-    // rely on it.
-    if (last?.holder === holder && claim?.isAssumed && (last.claim?.ttlMs ?? 0) > claim.ttlMs) claim = last.claim;
     lastReads.set(key, { instanceNumber, clusterId, holder, claim, isOrdinary, sinceMs: performance.now() });
     if (lastReads.size > MAX_LAST_READS) lastReads.delete(lastReads.keys().next().value!);
     return { ...found, claim, isOrdinary };

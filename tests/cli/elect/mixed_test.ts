@@ -280,19 +280,18 @@ systemTest("a standby does not warn about the holder during an outage or an ordi
   assertEquals([...second.infos, ...third.infos].filter((line) => /renew/.test(line)), []);
 });
 
-systemTest("revoking a key lease neither shortens a standby's wait nor counts as a renewal", async () => {
+systemTest("the lease with a holder's TTL cannot be revoked, so a later contender waits for that TTL", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
   const holder = await hosts.service("a", {}, { ttlMs: 30_000 });
   await hosts.advance(1000);
-  await hosts.service("b");
-  await hosts.advance(1000);
   holder.cutOff();
   const found = await run(findElected(client, {}, () => {}));
-  await run(client.kv.txn([{ op: "revoke", lease: found[0]!.item.lease! }]));
-  assertEquals((await run(awaitRenewals(client, found, 5000, {}, () => {})))[0]!.state, "silent");
-  await hosts.advance(27_000);
-  assert(hosts.runs[1]!.startMs > hosts.runs[0]!.endMs);
+  const revoked = await run(client.kv.revoke(found[0]!.item.lease!));
+  await hosts.service("b");
+  await hosts.advance(32_000);
+  assert(hosts.runs[1]!.startMs > hosts.runs[0]!.endMs, "the holders have overlapped");
+  assertEquals(Object(revoked).code, "election_key");
 });
 
 systemTest(
