@@ -31,6 +31,7 @@ const PUBLIC_TEXTS: Readonly<Partial<Record<CallErrorKind, string>>> = {
   "unavailable": "is unavailable: try again later",
   "unknown": "may or may not have taken effect: check that, or repeat it with the same idempotency key",
 };
+const CLOSED_TEXT = "is unavailable, because its client is closed";
 
 /** What a node puts before the message that a query has thrown. A command's message has no such text. */
 const QUERY_PREAMBLE = /^the state machine cannot read "(?:[^"\\]|\\.)*": /;
@@ -97,10 +98,10 @@ export class CallError extends ReportedError {
   }
 }
 
-/** Returns the error for a failed call of this name. */
-export function callErrorOf(name: string, failure: CallFailure): CallError {
+/** Returns the error for a failed call of this name. `isClosed` says that its client is, so that no retry can help. */
+export function callErrorOf(name: string, failure: CallFailure, isClosed = false): CallError {
   const kind = "denied" in failure ? "forbidden" : failure.kind ?? "unknown";
-  const text = PUBLIC_TEXTS[kind];
+  const text = isClosed && kind === "unavailable" ? CLOSED_TEXT : PUBLIC_TEXTS[kind];
   const message = text === undefined
     ? failure.reason.replace(QUERY_PREAMBLE, "")
     : `the call ${JSON.stringify(name)} ${text}`;

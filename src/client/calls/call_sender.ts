@@ -44,6 +44,10 @@ export class CallSender {
     return this.router.tracker.id;
   }
 
+  get isClosed(): boolean {
+    return this.router.exchange.closed;
+  }
+
   command(name: string, text: string, options: CallOptions, lane: CommandLane): Promise<ProposeOutcome> {
     const { router } = this;
     // A worker's claims and renewals must not wait behind the commands of its connection.

@@ -10,7 +10,7 @@ import { type CallOptions, refuseUnknown, timeoutError, type WatchOptions } from
 import { FAILED_READ, WatchRefusedError } from "../api/outcomes.ts";
 import { CommandLane } from "../batching/command_batches.ts";
 import { kindOf } from "../transport/answers.ts";
-import { callErrorOf } from "./call_error.ts";
+import { type CallError, callErrorOf } from "./call_error.ts";
 import { type CallSender, isBuiltIn } from "./call_sender.ts";
 import type { ListedTimer, MachineOptions, QueryOptions, TimerCalls } from "./connection.ts";
 import { idempotencyOptions } from "./writes.ts";
@@ -79,7 +79,7 @@ export class MachineConnection {
       this.#sender.openCalls--;
     }
     if (outcome.outcome === "unknown") throw callErrorOf(name, outcome);
-    if (outcome.outcome === "not_chosen") throw callErrorOf(name, { ...outcome, kind: kindOf(outcome) });
+    if (outcome.outcome === "not_chosen") throw this.#errorOf(name, outcome);
     // Outcomes may arrive out of order. One of another cluster is later, because the client has moved there.
     const { clusterId = "" } = this.#sender;
     if (clusterId !== this.#clusterId || outcome.instanceNumber > this.#instance) {
@@ -103,7 +103,7 @@ export class MachineConnection {
       this.#sender.openCalls--;
     }
     if (typeof found === "string") throw callErrorOf(name, { ...WRONG_QUERY, reason: found });
-    if (found.outcome !== "value") throw callErrorOf(name, { ...found, kind: kindOf(found) });
+    if (found.outcome !== "value") throw this.#errorOf(name, found);
     return "answer" in found ? found.answer : fromJson(found.value ?? "null");
   };
 
@@ -138,6 +138,10 @@ export class MachineConnection {
       const { kind = "unavailable", message } = error;
       throw callErrorOf(name, { outcome: "refused", reason: message, ...Reflect.get(error, FAILED_READ), kind });
     }
+  }
+
+  #errorOf(name: string, failure: Parameters<typeof kindOf>[0]): CallError {
+    return callErrorOf(name, { ...failure, kind: kindOf(failure) }, this.#sender.isClosed);
   }
 
   #encode(table: CallTable, name: string, argument: unknown, version: number): string {

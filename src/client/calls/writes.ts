@@ -51,6 +51,8 @@ export const NOT_ITS_TURN: ProposeOutcome = {
 };
 const OUT_OF_ORDER: ProposeOutcome = { ...NOT_ITS_TURN, code: "out_of_order" };
 
+const NO_TIME = "the write was not sent, because it had no time left: try again, or raise timeoutMs";
+
 const CUT_OFF: ProposeOutcome = {
   outcome: "unknown",
   reason: `the client was closed before the answer came; ${MAY_BE_CHOSEN}`,
@@ -273,7 +275,9 @@ async function masterFirst(router: Router, nodes: readonly string[], untilMs: nu
 export function refusalOfWrite(router: Router, options: CallOptions): ProposeOutcome | Promise<ProposeOutcome> | null {
   const reason = timeoutError(options);
   if (reason !== null) return wrongArgument(reason);
-  return router.refuses(options) ? notSent(router) : null;
+  if (router.refuses(options)) return notSent(router);
+  if (options.timeoutMs === undefined || options.timeoutMs > 0) return null;
+  return { outcome: "not_chosen", reason: NO_TIME, cause: "busy", node: null };
 }
 
 function wrongArgument(reason: string): ProposeOutcome {

@@ -39,6 +39,32 @@ Deno.test("an invalid timeout is blamed on the option at once, even if no node a
   assertEquals(network.nowMs, 0);
 });
 
+Deno.test("a write without any time left is not sent, and says so", async () => {
+  let proposals = 0;
+  using network = new VirtualNetwork({ A: withSessions(() => (proposals++, CHOSEN)) });
+  using client = await network.client();
+  const bank = client.connect(Bank);
+  await network.run(bank.do("close", "a"));
+  for (const timeoutMs of [0, -1]) {
+    const error = await network.run(assertRejects(() => bank.do("close", "a", { timeoutMs }), CallError));
+    assertEquals([error.kind, /no time left/.test(error.cause!.reason)], ["unavailable", true]);
+    const writes = [client.propose("x", { timeoutMs }), client.kv.put("k", "x", { timeoutMs })];
+    for (const { outcome } of await network.run(Promise.all(writes))) assertEquals(outcome, "not_chosen");
+  }
+  assertEquals(proposals, 1);
+});
+
+Deno.test("the error of a call after close names that cause, and advises no retry", async () => {
+  using network = new VirtualNetwork({ A: silent });
+  const client = await network.client();
+  const bank = client.connect(Bank);
+  client.close();
+  for (const [name, call] of Object.entries({ close: () => bank.do("close", "a"), all: () => bank.ask("all") })) {
+    const { kind, message } = await network.run(assertRejects(call, CallError));
+    assertEquals([kind, message], ["unavailable", `the call "${name}" is unavailable, because its client is closed`]);
+  }
+});
+
 Deno.test("a closed client says so, and leaves only the writes that it has sent unknown", async () => {
   let isSilent = false;
   using network = new VirtualNetwork({ A: withSessions(() => isSilent ? null : CHOSEN) });
