@@ -10,7 +10,7 @@ import {
 import { machineFailure, RefusalError } from "../../store/refusals.ts";
 
 /** One use of JSON, with its limit and the words for its errors. */
-export interface JsonUse {
+interface JsonUse {
   readonly subject: string;
   readonly kind: JsonKind;
   readonly maxBytes: number;
