@@ -248,8 +248,8 @@ export interface Program {
   readonly idempotencyTtlMs: number;
   /** The current names of its calls. */
   readonly names: Readonly<Record<CallTable, readonly string[]>>;
-  /** Set by the node that runs the machine, if any. Reads a key or runs a query on that node's replica. */
-  readAtNode?: (key: string) => string | null;
+  /** Set by the node that runs the machine, if any. That node has the data, and only its clients reach it. */
+  hasNode?: true;
   /** Set by the host, if any. Gets the error for code that has outlived its call, before that error is thrown. */
   onLateUse?: (error: Error) => void;
   readonly recurring: Periods;
@@ -293,4 +293,9 @@ export function checkedProgramOf(machine: object): Program {
     "the state machine imports another release of the library than this node has: install the same release in its " +
       `project, and bundle it again. If it uses defineMachine, ${PORTING_ADVICE}`,
   );
+}
+
+/** A direct read of a node's replica could be stale, or show half of an interrupted step. */
+export function refuseAtNode({ hasNode }: Program): void {
+  if (hasNode) throw new Error("a node runs this machine and has its data: use a client, or a new instance");
 }

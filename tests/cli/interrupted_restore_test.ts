@@ -7,7 +7,7 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import { EVEN_IF_CLOSED } from "../../src/protocol/requests.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { SEMAPHORE_FLAGS } from "../../src/store/rows/row.ts";
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
@@ -304,17 +304,12 @@ systemTest("a restore undoes a write that came between its comparison and the cl
   assertEquals(await daysAt(client), ["Monday"]);
 });
 
-systemTest("beside closed keys, a machine is restored at once, and its instance does not read them", async () => {
+systemTest("beside closed keys, a machine is restored at once", async () => {
   const Empty = machine({ name: "empty", collections: {}, commands: {} });
   await using cluster = await start(Empty, undefined, 2);
   const backup = await cluster.backup();
-  const instance = new Empty();
-  await cluster.servers.stop("A");
-  await cluster.servers.start("A", { createMachine: () => instance });
   await begin(cluster.client, valuesOf("Monday"));
   await allCaughtUp(cluster.servers);
-  for (const key of ["app/0", "*"]) assertThrows(() => instance.read(key), Error, "running or was interrupted");
-  assertEquals(instance.read("other"), null);
   const printed = await cluster.restore(0, backup, "--prefix", "_machine/", "--overwrite", "--delete");
   assert(!printed.includes("still be building"), printed);
 });

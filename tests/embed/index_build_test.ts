@@ -16,7 +16,8 @@ longTest("a restarted node with a peer has computed its indexes when runNode ret
   // Both nodes must vote for this, so they have saved the cards.
   await board.do("append", "done");
   await first.stop();
-  const machine = new Board();
-  await using _restarted = await runNode({ ...options, name: "A", machine });
-  assertEquals(machine.ask("count", "todo"), 3000);
+  await using restarted = await runNode({ ...options, name: "A", machine: Board });
+  const { troubles } = (await restarted.client.status("A"))!;
+  assertEquals(troubles.filter(({ code }) => code === "index_building"), []);
+  assertEquals(await restarted.client.connect(Board).ask("count", "todo"), 3000);
 });

@@ -114,9 +114,17 @@ systemTest("load names the item on which a migration fails", () => {
   assertStringIncludes(assertThrows(() => loadText(new Cents(), file), Error, "a negative price").message, "#a7");
 });
 
-systemTest("load and collectionsOf refuse a machine that a node runs", async () => {
+systemTest("only a client reaches the data of a machine that a node runs", async () => {
   const machine = new Euros();
   await using _node = await runNode({ machine, temporary: true });
   assertThrows(() => loadText(machine, backupOf(1, {})), Error, "a node runs this machine");
-  assertThrows(() => collectionsOf(machine), Error, "a node runs this machine");
+  const uses = [
+    () => collectionsOf(machine),
+    () => Object(machine).do(".timers.cancel", { state: "all" }),
+    () => Object(machine).ask(".timers"),
+    () => machine.read("key"),
+    () => machine.save(),
+    () => machine.restore([]),
+  ];
+  for (const use of uses) assertThrows(use, Error, "a node runs this machine", String(use));
 });

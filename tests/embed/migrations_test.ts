@@ -30,15 +30,15 @@ for (const master of [false, true]) {
     await assertRejects(() => start(Failing), Error, "the data is unchanged");
     await assertRejects(() => start(Forgetful), Error, "a migration is missing");
 
-    const machine = new ByPrice();
-    await using second = await start(machine);
-    assertEquals(machine.ask("cents"), 150_000);
-    assertEquals(machine.ask("dearest"), 1499);
+    await using second = await start(ByPrice);
+    assertEquals((await second.health("serving")).status, 200);
+    const shop = second.client.connect(ByPrice);
+    assertEquals([await shop.ask("cents"), await shop.ask("dearest")], [150_000, 1499]);
     await until(
       "all items are converted",
       async () => (await second.client.status("A"))!.machine!.migration === undefined,
     );
-    await second.client.connect(ByPrice).do("put", [1500, "ann", -1]);
+    await shop.do("put", [1500, "ann", -1]);
     await second.stop();
     await assertRejects(() => start(Euros), Error, "deploy the newer build");
 

@@ -30,7 +30,7 @@ for (const master of [false, true]) {
   );
 }
 
-systemTest("the program of a node whose build is not the recorded one makes calls, and reads its replica", async () => {
+systemTest("the program of a node whose build is not the recorded one makes calls", async () => {
   using directory = temporaryDirectory("paxos-test-");
   const nodes = Object.fromEntries(freePorts(3).map((port, at) => ["ABC"[at]!, { host: "127.0.0.1", port }]));
   const config = { cluster: "three", nodes, stateDir: directory.path };
@@ -40,8 +40,7 @@ systemTest("the program of a node whose build is not the recorded one makes call
   const [first] = await Promise.all([..."ABC"].map((name) => start(name, new OldNotes())));
   await first!.client.connect(OldNotes).do("add", "a");
   await first!.stop();
-  const machine = new NewNotes();
-  const canary = await start("A", machine);
+  const canary = await start("A", new NewNotes());
   const notes = canary.client.connect(NewNotes);
   assertEquals(await Promise.all([notes.do("add", "b"), notes.do("add", "c")]), ["old", "old"]);
   assertEquals(await notes.ask("count"), "old 3");
@@ -50,6 +49,5 @@ systemTest("the program of a node whose build is not the recorded one makes call
     if (answer === "old 4") break;
     assertEquals([answer, await notes.do("add", "d")], ["old 3", "old"]);
   }
-  await until("the replica has all notes", () => machine.ask("count") === "new 4");
   await until("the node serves", async () => (await canary.health("serving")).status === 200);
 });

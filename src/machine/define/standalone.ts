@@ -1,5 +1,5 @@
 // Reaches the data of a machine without a cluster.
-import { programOf, type Replicable } from "../program.ts";
+import { programOf, refuseAtNode, type Replicable } from "../program.ts";
 import type { Commands, Queries } from "./definition.ts";
 import type { KeyedInstance, ReadonlyCollections, Schema } from "./collection_types.ts";
 import type { StandaloneMachine } from "./standalone_machine.ts";
@@ -9,7 +9,7 @@ import { PLACE } from "../../store/state_machine.ts";
 export function standaloneOf(machine: Replicable): StandaloneMachine {
   const program = programOf(machine);
   if (program === null) throw new Error("pass an instance of a state machine, as in new Shop()");
-  if (program.readAtNode) throw new Error("a node runs this machine and has its data: use a client, or a new instance");
+  refuseAtNode(program);
   return machine as StandaloneMachine;
 }
 

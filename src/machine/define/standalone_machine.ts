@@ -4,7 +4,7 @@ import { failed, runCommand, withinLimit } from "../run/commands/outputs.ts";
 import { createProgram } from "./create_program.ts";
 import { Commits, refusalOfWrite } from "../run/commands/commits.ts";
 import { MachineData } from "../run/machine_data.ts";
-import { PROGRAM, type Program, type Replicable } from "../program.ts";
+import { PROGRAM, type Program, refuseAtNode, type Replicable } from "../program.ts";
 import { argumentError, Call, isQuery, withoutUndefined } from "../run/call.ts";
 import { timersIn } from "../timers/timer_rows.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_UPDATE_BYTES, queryTooLong } from "../../store/limits.ts";
@@ -84,7 +84,7 @@ export class StandaloneMachine implements Replicable {
    * first. That of a deploy, such as a migration's page, is returned alone.
    */
   dueTimers(now: number): SingleCall[] {
-    const { model, readAtNode, recurring } = this[PROGRAM];
+    const { model, recurring } = this[PROGRAM];
     const data = this.#data.version();
     if (dueWork(data) !== null) return [migrationCall(model.version)];
     if (data.blocker !== null) throw new Error(unavailable(data.blocker).text);
@@ -92,7 +92,7 @@ export class StandaloneMachine implements Replicable {
     for (const { definition, failure } of this.#data.indexes.all) {
       if (failure !== null) throw new Error(describeIndexFailure(definition.name, failure));
     }
-    const maintenance = readAtNode ? null : recurrenceCall(this.#store.rows, recurring);
+    const maintenance = recurrenceCall(this.#store.rows, recurring);
     const due: SingleCall[] = maintenance === null ? [] : [maintenance];
     for (const [at, timer] of timersIn(this.#store.rows)) {
       if (at > now) break;
@@ -105,7 +105,7 @@ export class StandaloneMachine implements Replicable {
     const isCall = key === "" && value !== null && conditions.expect === undefined &&
       conditions.expectInstance === undefined;
     if (isCall) return this.run({ kind: "command", session: NO_SESSION, text: value }, instanceNumber);
-    this.#refuseAtNode();
+    refuseAtNode(this[PROGRAM]);
     const put = { kind: "put", session: NO_SESSION, key, value, ...conditions } as const;
     const refusal = refusalOfWrite(put, this.#data);
     if (refusal !== null && key === "") throw new RefusalError(refusal);
@@ -114,15 +114,11 @@ export class StandaloneMachine implements Replicable {
 
   /** Runs a call, and commits its output. A command's error is thrown to the caller. */
   run(call: SingleCall, instanceNumber: number): Applied {
-    this.#refuseAtNode();
+    refuseAtNode(this[PROGRAM]);
     this.#data.indexes.finish();
     if (call.kind === "timer" && this.#store.rows.get(call.key) === undefined) return { applied: false };
     const commits = new Commits(this.#data, this.limits.quota, this[PLACE].now);
     return this.#commit(commits.add(call, this.#outputOf(call)), instanceNumber);
-  }
-
-  #refuseAtNode(): void {
-    if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
   }
 
   #outputOf(call: SingleCall): Output {
@@ -149,7 +145,7 @@ export class StandaloneMachine implements Replicable {
   }
 
   read(key: string, isLimited = false): string | null {
-    if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
+    refuseAtNode(this[PROGRAM]);
     this.#data.indexes.finish();
     if (isQuery(key)) return this.#data.query(Object.assign(new Call("query", key), { isLimited }), this[PLACE]);
     return this.#store.rows.get(key)?.[1] ?? null;
@@ -184,10 +180,12 @@ export class StandaloneMachine implements Replicable {
   }
 
   save(): readonly Row[] {
+    refuseAtNode(this[PROGRAM]);
     return this.#store.rows.list;
   }
 
   restore(rows: unknown): void {
+    refuseAtNode(this[PROGRAM]);
     this.#store.rows.load(rows as readonly Row[]);
   }
 }

@@ -51,7 +51,6 @@ export class Rollout {
     this.builds = new MemberBuilds(node);
     this.failures = new MigrationFailures(node);
     this.trial = new BuildTrial(node);
-    node.state.data.isUnfit = () => this.trial.objection !== null;
   }
 
   /**

@@ -85,7 +85,7 @@ export class Call {
   readonly unbound: string;
   /** Set if a query's caller can use the answer as an object. */
   taker: AnswerTaker | undefined;
-  /** Set for a query of a client. A direct read of a machine has no limit on its answer. */
+  /** Set for a query of a client. A machine without a cluster has no limit on its answer. */
   isLimited = false;
 
   /** `token` is the name of the HTTP token that has sent the call. */

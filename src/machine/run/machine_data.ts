@@ -18,8 +18,6 @@ import { valueBytes } from "../../store/sizes.ts";
 export class MachineData {
   readonly version: () => DataVersion;
   readonly indexes: DerivedIndexes;
-  /** Set by a node. Returns whether its build is known to misread the data. */
-  isUnfit: () => boolean = () => false;
 
   /** `firstVersion` returns the version of data that has no header yet. Only a node has a `build`. */
   constructor(
@@ -48,9 +46,8 @@ export class MachineData {
     if (blocker !== null) throw new RefusalError(unavailable(blocker));
   }
 
-  /** A direct read is a program's own, which cannot be passed on to a node that has the recorded build. */
-  query(call: Call, given: CommandPlace, reads?: ReadSet, isDirect = false): string | null {
-    const { blocker, isRestoring, layout, layoutRow } = this.version();
+  query(call: Call, given: CommandPlace, reads?: ReadSet): string | null {
+    const { isRestoring, layoutRow } = this.version();
     // That query reads no stored row, and the repetition of an interrupted restore needs it.
     if (isRestoring && call.name !== CHECK_QUERY) throw new RefusalError(REFUSALS.restoring());
     const keys = this.open(false);
@@ -60,8 +57,7 @@ export class MachineData {
     const place = reads?.observe(given) ?? given;
     const builtIn = builtInOf(call);
     if (builtIn !== undefined) return runBuiltIn(builtIn, call, keys, place, this.program) ?? null;
-    const mayRead = isDirect && blocker?.kind === "other" && layout.steps.length === 0 && !this.isUnfit();
-    if (!mayRead) this.checkVersion();
+    this.checkVersion();
     // The conversion for an older caller needs the answer as text.
     const options = keys.dataVersion > (call.binding?.version ?? Infinity) ? { isLimited: call.isLimited } : call;
     const run = (text: string): string | undefined => this.program.query(keys, text, place, options) ?? undefined;

@@ -1,3 +1,4 @@
+import { Call } from "../../../src/machine/run/call.ts";
 import { collection, each, eachTimer, machine, walk } from "../../../src/machine/machine.ts";
 import { MAX_MISFITS, MisfitCounts } from "../../../src/machine/indexes/misfit_counts.ts";
 import type { CallGuard } from "../../../src/machine/run/call_guard.ts";
@@ -70,7 +71,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     );
     assert((await observe(cluster)).shown.includes('storedAs: \\"orders\\"; otherwise'));
     assertEquals(cluster.ask('["count"]'), ["first", 6]);
-    assertThrows(() => cluster.node("A").state.program!.readAtNode!('["count"]'), Error, "records another build");
+    assertThrows(() => cluster.node("A").state.query(new Call("query", '["count"]')), Error, "records another build");
     await cluster.roll(release("right", { name: "sales", storedAs: "orders" }));
     assertEquals([cluster.put(9), cluster.ask('["count"]')], ["right", ["right", 7]]);
     await cluster.roll(First);

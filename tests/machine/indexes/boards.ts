@@ -60,9 +60,11 @@ export function troublesOf(cluster: MachineCluster, name: string): unknown[] {
   return cluster.node(name).execution.health.status(null).troubles.map(({ code }) => code);
 }
 
-/** Reads a node's replica directly, as the program that embeds it can. */
+/** Runs a query on a node's replica, with that node's build and indexes, even if the data records another build. */
 export function readAt(cluster: MachineCluster, name: string, ...call: unknown[]): unknown {
-  return JSON.parse(cluster.node(name).state.program!.readAtNode!(JSON.stringify(call)) ?? "null");
+  const { data, now } = cluster.node(name).state;
+  const place = { instanceNumber: 0, position: 0, now };
+  return JSON.parse(data!.program.query(data!.open(false), JSON.stringify(call), place) ?? "null");
 }
 
 /** Sends a call to a node and follows redirects. Returns the answer and who gave it, and throws at a refusal. */

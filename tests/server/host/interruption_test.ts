@@ -84,7 +84,7 @@ for (const next of ["query", "stop"]) {
     for (const answer of answers) assertEquals(await answer, undefined);
     assertStringIncludes(String(await node.finished), "interrupted the node's own code");
     assertEquals((await moved).outcome, "unknown");
-    assertThrows(() => bank.ask("total"), Error, "in the middle of a step");
+    assertThrows(() => bank.ask("total"), Error, "a node runs this machine");
     await using restarted = await runNode({ machine: Bank, stateDir: directory.path });
     assertEquals(Object(await restarted.client.getOrQuery({ key: '["total"]' })).value, "100");
   });
