@@ -150,14 +150,13 @@ longTest("a contradicted node stops with its store intact while it cannot keep a
   };
   assertStringIncludes(await failure({ machine: { ...REAL_HOST, files: { ...Deno, renameSync } } }), "No space left");
   cpSync(`${servers.directory}/copy`, kept, { recursive: true });
-  assertStringIncludes(await failure(), `${kept} holds an earlier state`);
+  // The node need not hear its peers again, whose history may have moved on.
+  for (const name of "AB") await servers.stop(name);
+  await assertRejects(() => servers.start("C"), ConfigurationError, `${kept} holds an earlier state`);
+  for (const name of "AB") await servers.start(name);
 
   rmSync(kept, { recursive: true });
-  // A node that restarts before it has fetched the store finds its own copy.
-  keepState(
-    { path: servers.stateFile("C"), machine: REAL_HOST },
-    readState(servers.stateFile("C"))!.state.log!.directory,
-  );
+  // The node makes the copy as it starts, and finds it when the others contradict it again.
   await servers.start("C");
   await write(servers, client, "after", "all", "ABC");
 });

@@ -22,7 +22,7 @@ import { Messenger } from "./messenger.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { NONE } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
-import { keptStateTroubles } from "../../system/storage/kept_state.ts";
+import { keepOwedState, keptStateTroubles } from "../../system/storage/kept_state.ts";
 import { claimState } from "./project_file.ts";
 import { createSiblingFiles } from "../../system/storage/sibling_files.ts";
 import { statePath, type StateStore } from "../../system/storage/state_store.ts";
@@ -184,6 +184,7 @@ async function build(options: ServerOptions, resources: AsyncDisposableStack): P
   const state = await loadSavedState({ node, saver, log, readCheckpoint: read, joins: options.join === true });
   const refusal = state && node.membership.machines.refusalOf(state.snapshot);
   if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
+  if (state !== null) keepOwedState(store, saver.journal.directory);
   if (state !== null) node.restore(state);
   if (listsOnlyItself(node.options) && node.peers.length > 0) {
     throw new ConfigurationError(

@@ -1,11 +1,20 @@
 // Keeps a copy of a store that the cluster contradicts, before the node replaces it. It may be the only right one.
 import { rmSync } from "node:fs";
 import { isJournal } from "../../node/log/files.ts";
-import { ignoreErrors, StateError } from "../platform/errors.ts";
+import { asError, ConfigurationError, ignoreErrors, StateError } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
-import { absentAsNull, exists, makeDirectory, syncDirectory, temporaryPath, writeAtomically } from "./atomic_file.ts";
+import {
+  absentAsNull,
+  exists,
+  makeDirectory,
+  openFile,
+  removeIfExists,
+  syncDirectory,
+  temporaryPath,
+  writeAtomically,
+} from "./atomic_file.ts";
 import { LogDirectories, logDirectory } from "./log_directory.ts";
 import { readState } from "./saved_state.ts";
 import { linkOrCopy, type StateStore } from "./state_store.ts";
@@ -25,9 +34,31 @@ export function keptStateTroubles(name: string, { path, machine }: StateFile): D
 
 /**
  * Copies the state file and its log directory, which has this ID. Throws if that fails, or if a copy of another state
- * is in the way.
+ * is in the way. The copy is then still owed: by the next start, the others may no longer reveal the contradiction.
  */
-export function keepState({ path, machine }: StateFile, id: string): void {
+export function keepState(file: StateFile, id: string): void {
+  const { path, machine } = file;
+  const marker = markerPath(path, id);
+  try {
+    // An empty file fits on a full disk.
+    openFile(machine, marker, { write: true, create: true, mode: 0o600 }).close();
+    syncDirectory(machine, dirname(marker));
+    copyState(file, id);
+    removeIfExists(machine, marker);
+  } catch (error) {
+    throw new ConfigurationError(
+      `The other nodes contradict the keys of ${path}, and this node cannot keep a copy of them. ` +
+        `To fetch theirs without one, move that file away. The cause: ${asError(error).message}`,
+    );
+  }
+}
+
+/** Makes the copy that an earlier run has failed to make, if there is one. Throws like `keepState`. */
+export function keepOwedState(file: StateFile, id: string): void {
+  if (exists(file.machine, markerPath(file.path, id))) keepState(file, id);
+}
+
+function copyState({ path, machine }: StateFile, id: string): void {
   const directory = keptDirectory(path);
   const unfinished = temporaryPath(keptDirectory(path));
   if (exists(machine, directory)) {
@@ -61,6 +92,10 @@ export function keepState({ path, machine }: StateFile, id: string): void {
 function identityOf(statePath: string): string {
   const { memory, instanceNumber, snapshot: { digest } } = readState(statePath)!.state;
   return JSON.stringify([memory, instanceNumber, digest]);
+}
+
+function markerPath(statePath: string, id: string): string {
+  return logDirectory(statePath, id).replace(/log$/, "contradicted");
 }
 
 function keptDirectory(statePath: string): string {
