@@ -236,6 +236,24 @@ for (const source of ["a backup", "the state files of a majority"]) {
   });
 }
 
+longTest("recover holds all of a backup that was made over HTTP, and keeps its IDs", async () => {
+  await using cluster = await startPost();
+  const { servers } = cluster;
+  for (const order of [{}, AHEAD]) await cluster.send("order", order);
+  const backup = `${servers.directory}/backup.json`;
+  await cluster.run(0, ["backup", backup]);
+  const { backup_checksum: _, ...saved } = JSON.parse(Deno.readTextFileSync(backup));
+  Deno.writeTextFileSync(backup, JSON.stringify({ ...saved, cluster: "unnamed" }));
+
+  await using next = new Servers("test", undefined, 1);
+  const config = `${next.directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster: "test", nodes: next.nodes, stateDir: "." }));
+  const { noted } = await paxos(["recover", "A", "--config", config, "--from", backup]);
+  assertStringIncludes(noted.join("\n"), "no worker will get them: 2 mail");
+  const { node } = await next.start("A", { createMachine: () => new Post() });
+  assertStringIncludes(node.state.store.read("_machine/.salt")!, saved.cluster_id);
+});
+
 systemTest("load can hold actions, and a released action keeps its due time", () => {
   const old = busyAt(START_MS);
   old.order({ inMs: HOUR_MS });

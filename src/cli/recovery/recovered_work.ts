@@ -4,17 +4,24 @@ import type { Items } from "../../backup/item.ts";
 import { END_OF_OWN_ROWS, type RestoredWork, restoredWork, type WorkCounts } from "../../backup/restored_work.ts";
 import { MACHINE_PREFIX } from "../../machine/machine_keys.ts";
 import type { ChainState } from "../../store/chain_state.ts";
-import type { ClusterConfiguration } from "../../system/config/configuration.ts";
+import { type ClusterConfiguration, UNNAMED } from "../../system/config/configuration.ts";
 
 interface Options {
   readonly holdActions?: boolean;
-  readonly isCopy: boolean;
+  readonly role: Role;
   warn(text: string): void;
 }
 
-/** Returns whether the new cluster is a copy that runs beside the source's, like staging. Only its name shows that. */
-export function runsBeside(sourceCluster: string | undefined, { cluster }: ClusterConfiguration): boolean {
-  return !!sourceCluster && sourceCluster !== cluster;
+/**
+ * Whether the new cluster takes the place of the source's, or is a copy that runs beside it, like staging. Only their
+ * names show that.
+ */
+type Role = "successor" | "copy" | "unknown";
+
+export function roleOf(sourceCluster: string | undefined, { cluster }: ClusterConfiguration): Role {
+  if (!sourceCluster || sourceCluster === cluster) return "successor";
+  // A client that connects over HTTP knows no name, and writes this one into its backups.
+  return sourceCluster === UNNAMED ? "unknown" : "copy";
 }
 
 /**
@@ -24,13 +31,13 @@ export function runsBeside(sourceCluster: string | undefined, { cluster }: Clust
 export function recoveredWork(
   source: Items,
   clusterId: string | undefined,
-  { holdActions, isCopy, warn }: Options,
+  { holdActions, role, warn }: Options,
   reached = 0,
 ): RestoredWork {
   // A clock that is behind the copy says nothing about how long the old cluster has run on.
-  const holdsAll = holdActions || isCopy || clusterId === undefined || reached > Date.now() + MIN_LEAD_MS;
+  const holdsAll = holdActions || role !== "successor" || clusterId === undefined || reached > Date.now() + MIN_LEAD_MS;
   const now = Math.max(Date.now(), reached);
-  return restoredWork(source, { now, holds: holdsAll ? "all" : "due", salt: isCopy ? null : clusterId, warn });
+  return restoredWork(source, { now, holds: holdsAll ? "all" : "due", salt: role === "copy" ? null : clusterId, warn });
 }
 
 /** Rewrites the rows of a state file's machine in this instance. */

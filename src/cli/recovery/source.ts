@@ -11,7 +11,7 @@ import { type Conversion, type ConversionOptions, convert } from "../../system/s
 import { newestFirst, type NewestState, newestState } from "../../system/storage/legacy/newest_state.ts";
 import { COLLECTION, type NextMachine } from "../../system/storage/legacy/opaque_state.ts";
 import type { Survivor } from "../../system/storage/recovery.ts";
-import { holdWorkIn, runsBeside } from "./recovered_work.ts";
+import { holdWorkIn, roleOf } from "./recovered_work.ts";
 import { type FoundFile, isIntact, readSurvivor, type Search } from "./survivors.ts";
 
 export interface Source extends Disposable {
@@ -86,7 +86,7 @@ function differ(a: string | undefined, b: string | undefined): boolean {
 function fromFiles(files: readonly FoundFile[], options: SourceOptions): Source {
   const newest = newestState(files);
   const { file: { path, owner, checkpoint, segments }, vote, missing } = newest;
-  const isCopy = runsBeside(owner.cluster, options.configuration);
+  const role = roleOf(owner.cluster, options.configuration);
   try {
     const state = checkpoint.log?.journal ? loadState(checkpoint as NodeState, segments).state : checkpoint;
     const { instanceNumber } = state;
@@ -94,8 +94,8 @@ function fromFiles(files: readonly FoundFile[], options: SourceOptions): Source 
     const survivor = convert(state, vote, segments, {
       ...options,
       emptyMachine,
-      mustHold: missing.length > 0 || isCopy || options.holdActions === true,
-      holdWork: (converted) => work = holdWorkIn(converted, instanceNumber, { ...options, isCopy }),
+      mustHold: missing.length > 0 || role !== "successor" || options.holdActions === true,
+      holdWork: (converted) => work = holdWorkIn(converted, instanceNumber, { ...options, role }),
     });
     const report = reportOf(newest, survivor, options);
     return {
