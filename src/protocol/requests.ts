@@ -42,10 +42,9 @@ export const EVEN_IF_CLOSED: object = { [UNCHECKED]: true };
 
 /** A question that the HTTP service relays has the ID of its client's request. */
 export function idPrefixOf(question: object): string {
-  if (UNCHECKED in question || ("requestId" in question && isUnchecked(question as Request<string>))) {
-    return UNCHECKED_ID;
-  }
-  return BRIEF in question ? BRIEF_ID : OPEN_ID;
+  const { requestId = "" } = question as Partial<Request<string>>;
+  if (UNCHECKED in question || isUnchecked({ requestId })) return UNCHECKED_ID;
+  return BRIEF in question || requestId.startsWith(BRIEF_ID) ? BRIEF_ID : OPEN_ID;
 }
 
 export function isUnchecked({ requestId }: { readonly requestId: string }): boolean {

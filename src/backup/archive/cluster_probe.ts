@@ -33,11 +33,11 @@ export class ClusterProbe {
       await client.kv.get(client.probeKey, { ...EVEN_IF_CLOSED, keysOnly: true }),
     );
     const askedMs = performance.now();
-    const { clockMs, usage, machine } = await statusOrThrow(client, node, BRIEF_STATUS);
-    this.#offsetMs = clockMs! - askedMs;
+    const { clockMs = Date.now(), usage, machine } = await statusOrThrow(client, node, BRIEF_STATUS);
+    this.#offsetMs = clockMs - askedMs;
     this.quota = usage!.maxBytes;
     this.machine = machine;
-    const time = Math.floor(clockMs! - (performance.now() - beganMs));
+    const time = Math.floor(clockMs - (performance.now() - beganMs));
     return { revision: revisionAt(nodeInstanceNumber) - 1, time, node };
   }
 }

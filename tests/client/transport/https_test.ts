@@ -5,6 +5,7 @@ import { ConfigurationError, LeaseError, PaxosClient, WatchRefusedError } from "
 import { checkedUrl } from "../../../src/client/transport/https/credentials.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import { Service } from "../../../src/client/jobs/service.ts";
+import { BRIEF_STATUS } from "../../../src/protocol/requests.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../assert.ts";
 import { FakeTerminal } from "../../cli/fake_terminal.ts";
 import { TestTokens } from "../../server/http/access.ts";
@@ -66,6 +67,13 @@ longTest("one URL reaches every node and the master, and a large value is upload
     using fresh = await PaxosClient.open({ urls: [url], token });
     assertEquals(fresh.preferredNode, (await client.status("A"))!.master);
   }
+});
+
+longTest("a brief status has the node's clock over HTTP too, which an archive's follower needs", async () => {
+  await using http = await start();
+  using client = await PaxosClient.open({ urls: http.urls, token });
+  const beganMs = Date.now();
+  assert((await client.status("A", BRIEF_STATUS))!.clockMs! >= beganMs - 1000);
 });
 
 longTest("a refusal is final despite a dead URL, but unknown if an earlier attempt's answer was lost", async () => {
