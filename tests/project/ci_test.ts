@@ -95,7 +95,7 @@ longTest(
     const script = `set -euo pipefail; source .ci/common; install_programs() { :; }; step_limit_seconds=5
     "$0" "$1"; step true; simulation true; run_steps`;
     for (const kind of ["step", "simulation"]) {
-      for (const line of ["true", "false", "sleep 600", "kill -9 $$", "echo Skipped for lack of luck"]) {
+      for (const line of ["true", "false", "sleep 600; true", "kill -9 $$", "echo Skipped for lack of luck"]) {
         const { code, text } = await bash("-c", script, kind, line);
         const passed = /^(\d) of 3 steps passed/m.exec(text)?.[1];
         const fails = line !== "true";
