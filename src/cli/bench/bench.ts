@@ -74,6 +74,7 @@ export const bench: Command = command({
   const subject = given.config === undefined
     ? await startCluster(given, stack)
     : await inspectCluster(given.config, given, terminal);
+  if (given.config !== undefined) terminal.note(`writing the key ${KEY}, which is deleted unless you interrupt this`);
   const report = await measure(subject, clients, seconds);
   if (given.config !== undefined) await deleteKey(given.config, terminal);
   if (given.json) terminal.print(JSON.stringify(reportToJson(report)));
