@@ -17,7 +17,7 @@ export const lab: Command = command({
     "run TEXT": "show a run printed by `paxos sim`",
     "attach URL,...": "watch real nodes started with `paxos serve --http` (read-only)",
     "token-file FILE":
-      "the token for --attach, which must read all keys; the page then has a secret address, which you open yourself",
+      "the token for --attach, which sees values if it may read all keys; the page then has a secret address, which you open yourself",
     "ca-file FILE": "the certificates to trust for --attach",
     starter: "print the starter file for your own strategy, and exit",
     build: "build the page into a folder for a web server, and exit",
