@@ -185,6 +185,8 @@ systemTest("nobody is served the keys of an interrupted restore until it is repe
     assertEquals([...new Set((await finalState).value!.entries.map(({ text }) => text!.trim()))], ["Monday"]);
     assertEquals(Object((await nextValue).value).value.trim(), "Monday");
     assertEquals((await nextUpdate).value!.written[0]!.text!.trim(), "Monday");
+    // A follower reports the closed keys until it has learned the last decision.
+    await allCaughtUp(servers);
     await run(0, "status");
   });
 
