@@ -70,7 +70,7 @@ for (const release of releasesWith("commands.json")) {
       // Nodes of different releases do not cooperate, so only the datagrams of clients must keep working.
       if ("from" in JSON.parse(sent)) continue;
       // Only the proposer knows the promises, and A has proposed the latest instance.
-      const request = sent.replace(/(?<="explain","instanceNumber":)3\b/, String(a.node.instanceNumber - 1));
+      const request = sent.replace(/(?<="explain","instanceNumber":)[13]\b/, String(a.node.instanceNumber - 1));
       const difference = jsonDifference(JSON.parse(answer), JSON.parse(await askPastGaps(client, request)));
       if (difference !== null) wrong.push(`${sent}: ${difference}`);
     }

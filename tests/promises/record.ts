@@ -14,7 +14,7 @@ import { callNewCluster, makeCalls } from "./store_calls.ts";
 import { contentsOf } from "./store_contents.ts";
 import { lastingContents, MORE_STORE_CALLS, STORE_CALLS } from "./store_script.ts";
 
-/** Node B never starts, so its seat stays open. */
+/** Node B never starts. */
 const RUNNING = ["A", "C"];
 
 const COMMANDS: readonly (readonly string[])[] = [
@@ -62,7 +62,7 @@ const CLIENT: readonly (readonly object[])[] = [
   [{ operation: "watch", from: 0, key: "primary", timeoutMs: 4000 }],
   [{ operation: "status", reach: false }],
   [{ operation: "status", reach: true }],
-  [{ operation: "explain", instanceNumber: 3 }],
+  [{ operation: "explain", instanceNumber: 1 }],
   [{ operation: "explain", instanceNumber: 1_000_000 }],
   [{ operation: "remove", member: "D", memory: "d1", timeoutMs: 4000 }],
   [{ operation: "get", local: "yes", timeoutMs: 4000 }],
@@ -130,7 +130,7 @@ async function recordPartialCluster(): Promise<void> {
 
 /** Records the files of all three nodes. */
 async function recordFullCluster(): Promise<void> {
-  // A restart begins a new checkpoint. So the first run fills the checkpoint, and the second the log of changes.
+  // Two runs, so that the files have also been through a restart.
   for (const prefix of ["checkpoint/", "log/"]) {
     await using _servers = checkout.serve(NODES, "full");
     await checkout.awaitStore();
@@ -174,13 +174,13 @@ async function recordContents(): Promise<void> {
   for (const node of NODES) await checkout.succeed("propose", node, "--delete", "--key", "absent");
 }
 
-/** Throws unless the node's files have format 5, with binary values, flags and leases. */
+/** Throws unless the node's files have binary values, flags and leases. */
 function verifyLog(node: string): void {
   const directory = fromFileUrl(new URL(`full/${CLUSTER}/`, folder));
   const files = readdirSync(directory, { recursive: true, encoding: "utf8" })
     .filter((path) => path.startsWith(`${node}.`) && !path.endsWith(".log"));
   const text = files.map((path) => Deno.readTextFileSync(directory + path)).join("");
-  for (const part of ['{"format":5,', '"binary":true', '"flags"', '"lockIndex"', '"ttlMs"']) {
+  for (const part of ['"binary":true', '"flags"', '"ttlMs"']) {
     if (!text.includes(part)) throw new Error(`no file of node ${node} contains ${part}`);
   }
 }

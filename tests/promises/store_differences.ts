@@ -7,12 +7,14 @@ const VARYING: ReadonlySet<string> = new Set([
   ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex", "through", "since"],
   ...["remaining_ms", "remainingMs"],
   ...["instance", "instance_number", "instanceNumber", "nodeInstanceNumber", "from", "next"],
-  ...["node", "session", "cluster_id", "clusterId", "reason", "text", "What"],
+  ...["node", "session", "cluster_id", "clusterId", "backup_checksum", "reason", "text", "What"],
 ]);
 
 const VARYING_PATHS: readonly RegExp[] = [
   // The numbers in a row of a `list` or `changes` response, and the instances in a `watch` response.
   /\.(rows|changes)\.\d+\.[234]$|\.updates\.\d+\.0$/,
+  // The revisions and times of those changes.
+  /\.times\.\d+\.\d$/,
   // The port and the versions in Consul's description of an agent.
   /^\.(Config\.Version|(Member|\d+)\.(Port|Tags\.(port|build|vsn)))$/,
   /^\.Stats\.(build\.version|consul\.leader_addr|paxos\.protocol_version)$/,

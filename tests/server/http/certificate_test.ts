@@ -150,7 +150,12 @@ systemTest("the lab follows a node over HTTPS, and says when it lacks the issuer
     const [expected, ca, token] of [["--ca-file"], ["--token-file", authority.cert], ["^event", authority.cert, "t"]]
   ) {
     let warning = "";
-    const reader = liveStream(origin!, { ca: () => ca, token: () => token, isPrivate: true, warn: (text) => warning = text })
+    const reader = liveStream(origin!, {
+      ca: () => ca,
+      token: () => token,
+      isPrivate: true,
+      warn: (text) => warning = text,
+    })
       .getReader();
     const { value } = await reader.read();
     assertMatch(warning + new TextDecoder().decode(value), new RegExp(expected!));
