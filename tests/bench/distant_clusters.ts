@@ -104,6 +104,8 @@ export async function startDistantPaxos(
     };
     return until(`node ${name} has joined the cluster`, isReady, { intervalMs: 100 });
   });
+  // A new cluster has made no decision, so it has no leader yet.
+  await until("a first write is chosen", async () => (await observer.propose("start")).outcome === "chosen");
   undo.move();
 
   async function findLeader(): Promise<string | undefined> {
