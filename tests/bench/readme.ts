@@ -14,6 +14,8 @@ const ROWS = [
   ["Embedded commands", "transfers, embedded", "/s"],
   ["Embedded queries", "one item, embedded", "/s"],
   ["The same, one caller", "one item, one embedded caller", "/s"],
+  ["Converting items under load", "converting 20,000 items beside 4 callers", "/s"],
+  ["Median read during a long listing", "median read during a listing, at the leader", " ms"],
 ] as const;
 
 /** Returns the rows that the README should have. Each compares the default mode with a peer, and the better is bold. */
