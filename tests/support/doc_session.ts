@@ -17,7 +17,7 @@ const COMMAND_TIMEOUT_MS = 120_000;
 const SINGLE_NODE_MS = 3000;
 /** Addresses in documents, which are replaced with free loopback ports. */
 const ADDRESSES = /\b(?:localhost|127\.0\.0\.1|10\.0\.0\.\d+):(\d{4})\b|(?<=--(?:http|port) )(\d{4})\b/g;
-const ZOD = "zod@4.7.3";
+const ZOD = "zod@4.7.4";
 const NODE_TYPES = "@types/node@26.6.13";
 const BACKGROUND_JOB = / &( |$)/;
 const INSTANCE = /(?<=explain |--expect-instance |--from |after=)\d+/g;
