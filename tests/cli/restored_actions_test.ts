@@ -245,13 +245,15 @@ longTest("recover holds all of a backup that was made over HTTP, and keeps its I
   const { backup_checksum: _, ...saved } = JSON.parse(Deno.readTextFileSync(backup));
   Deno.writeTextFileSync(backup, JSON.stringify({ ...saved, cluster: "unnamed" }));
 
-  await using next = new Servers("test", undefined, 1);
-  const config = `${next.directory}/paxos.json`;
-  Deno.writeTextFileSync(config, JSON.stringify({ cluster: "test", nodes: next.nodes, stateDir: "." }));
-  const { noted } = await paxos(["recover", "A", "--config", config, "--from", backup]);
-  assertStringIncludes(noted.join("\n"), "no worker will get them: 2 mail");
-  const { node } = await next.start("A", { createMachine: () => new Post() });
-  assertStringIncludes(node.state.store.read("_machine/.salt")!, saved.cluster_id);
+  for (const name of ["test", "unnamed"]) {
+    await using next = new Servers(name, undefined, 1);
+    const config = `${next.directory}/paxos.json`;
+    Deno.writeTextFileSync(config, JSON.stringify({ cluster: name, nodes: next.nodes, stateDir: "." }));
+    const { noted } = await paxos(["recover", "A", "--config", config, "--from", backup]);
+    assertStringIncludes(noted.join("\n"), "no worker will get them: 2 mail");
+    const { node } = await next.start("A", { createMachine: () => new Post() });
+    assertStringIncludes(node.state.store.read("_machine/.salt")!, saved.cluster_id);
+  }
 });
 
 systemTest("load can hold actions, and a released action keeps its due time", () => {

@@ -19,9 +19,12 @@ interface Options {
 type Role = "successor" | "copy" | "unknown";
 
 export function roleOf(sourceCluster: string | undefined, { cluster }: ClusterConfiguration): Role {
-  if (!sourceCluster || sourceCluster === cluster) return "successor";
-  // A client that connects over HTTP knows no name, and writes this one into its backups.
-  return sourceCluster === UNNAMED ? "unknown" : "copy";
+  return !sourceCluster || sourceCluster === cluster ? "successor" : "copy";
+}
+
+/** A client that connects over HTTP knows no name, so its backups look like those of an unnamed cluster. */
+export function roleOfBackup(sourceCluster: string | undefined, configuration: ClusterConfiguration): Role {
+  return sourceCluster === UNNAMED ? "unknown" : roleOf(sourceCluster, configuration);
 }
 
 /**

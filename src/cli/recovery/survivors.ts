@@ -20,7 +20,7 @@ import type { StoredFile, StoredState } from "../../system/storage/legacy/stored
 import type { Survivor } from "../../system/storage/recovery.ts";
 import { LogDirectories, logDirectory } from "../../system/storage/log_directory.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
-import { recoveredWork, roleOf } from "./recovered_work.ts";
+import { recoveredWork, roleOfBackup } from "./recovered_work.ts";
 import { survivorOfBackup } from "./survivor_of_backup.ts";
 
 export interface FoundFile extends StoredFile {
@@ -139,7 +139,7 @@ function completeState(state: FoundFile, path: string, search: Search): FoundFil
 function survivorFrom(backup: Backup, writtenAt: (instance: number) => number, search: Search): FoundBackup {
   using owned = new DisposableStack();
   const { source, origin } = owned.use(backup);
-  const options = { ...search, role: roleOf(origin.cluster, search.configuration) };
+  const options = { ...search, role: roleOfBackup(origin.cluster, search.configuration) };
   const work = origin.backup_machine ? owned.use(recoveredWork(backup, origin.cluster_id, options)) : undefined;
   const record = parseLayout(layoutOf(backup)).deploy?.build;
   // Unless a recorded build has served these very items, the nodes must check them first.
