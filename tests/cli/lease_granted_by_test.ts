@@ -1,5 +1,5 @@
 import { flagsFor, grantFor } from "../../src/client/leases/claim.ts";
-import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { startWithTokens } from "../server/http/token_cluster.ts";
 import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
@@ -41,16 +41,14 @@ systemTest("lease revoke --granted-by ends the leases of that token only, and re
   assertEquals(await json("a --timeout 0.1"), [3, { token: "a", revoked: 0, complete: false }]);
 });
 
-systemTest("lease revoke --granted-by passes over the lease that states the TTL of a lock", async () => {
+systemTest("lease revoke --granted-by keeps and reports the lease that states the TTL of a lock", async () => {
   await using it = await startWithTokens({ a: { write: ["a/"] } });
   const claim = { ttlMs: 30_000 };
   const grant = grantFor(claim)!;
   const lock = { op: "set", key: "a/lock", value: "me", flags: flagsFor(claim), lease: grant.lease };
   assertEquals((await it.ask("a", "POST /txn", JSON.stringify([grant, lock]))).status, 200);
   await it.ask("a", "PUT /values/a/k?ttl=1h", "v");
-  assertEquals(await it.run("lease revoke --granted-by a"), {
-    code: 0,
-    printed: [],
-    noted: ["revoked 1 lease of token a"],
-  });
+  const { code, printed, noted } = await it.run("lease revoke --granted-by a --json");
+  assertEquals([code, JSON.parse(printed[0]!)], [1, { token: "a", revoked: 1, complete: false }]);
+  assertStringIncludes(noted.join(), `kept 1 lease of elections, such as ${grant.lease}`);
 });

@@ -23,7 +23,7 @@ export const lease: Command = group({
   help: [
     "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too. " +
     "A session's lease has twice the TTL that the session asked for. A service of `paxos elect` or a client's " +
-    "lock has a lease only if its TTL is not the default. Revoking that lease stops the holder, but keeps the " +
+    "lock has a lease only if its TTL is not the default. That lease cannot be revoked, and ends with the " +
     "key. `paxos help lease grant` explains a command.",
   ],
   subcommands,

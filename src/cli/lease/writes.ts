@@ -82,7 +82,7 @@ export const revoke: Command = command({
     ...COMMON,
   },
   help: [
-    "A Consul session releases its keys instead, unless its behavior is `delete`. Exits with code 1 if the lease has ended, or the token has none.",
+    "A Consul session releases its keys instead, unless its behavior is `delete`. Exits with code 1 if the lease has ended, if the token has none, or if one belongs to an election.",
   ],
   examples: { "paxos lease revoke --granted-by shop": "clean up after an application that leaks leases" },
 }, (given, terminal) => {
@@ -110,13 +110,14 @@ async function revokeAll(
   terminal: Terminal,
 ): Promise<number> {
   let count = 0;
+  /** The leases of elections, which end only with their keys. */
+  const kept: string[] = [];
   let failure: string | null = null;
   const revoke = async (ids: string[]): Promise<void> => {
     for (let id; failure === null && (id = ids.pop()) !== undefined;) {
       const outcome = await kv.revoke(id, options);
       if (outcome.outcome === "chosen") count++;
-      // The lease of an election ends with its key.
-      else if (outcome.outcome === "not_chosen" && outcome.code === "election_key") continue;
+      else if (outcome.outcome === "not_chosen" && outcome.code === "election_key") kept.push(id);
       else if (outcome.outcome === "unknown" || outcome.failure !== "no_lease") failure = failureText(outcome);
     }
   };
@@ -128,13 +129,18 @@ async function revokeAll(
     }
     if (failure !== null) break;
   }
-  if (json) terminal.print(JSON.stringify({ token, revoked: count, complete: failure === null }));
+  if (json) terminal.print(JSON.stringify({ token, revoked: count, complete: failure === null && kept.length === 0 }));
   const done = `revoked ${counted(count, "lease")} of token ${token}`;
   if (failure !== null) terminal.note(`${failure}\n${done} so far: run the command again`);
-  else if (count === 0) {
+  else if (kept.length > 0) {
+    terminal.note(
+      `${done}, and kept ${counted(kept.length, "lease")} of elections, such as ${kept[0]}. To evict their holders, ` +
+        "delete their keys, which `paxos lease show ID` lists",
+    );
+  } else if (count === 0) {
     terminal.note(
       `found no leases of token ${token}: check the name, and use the cluster's secret or another token with --write-all`,
     );
   } else if (!quiet) terminal.note(done);
-  return failure !== null ? EXIT.unknown : count === 0 ? EXIT.no : EXIT.done;
+  return failure !== null ? EXIT.unknown : count === 0 || kept.length > 0 ? EXIT.no : EXIT.done;
 }
