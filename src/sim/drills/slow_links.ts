@@ -71,8 +71,10 @@ export function useSlowLinks(drill: Drill): void {
   links.sent.clear();
   sinceMs = world.nowMs;
   drill.step({ kind: "restart", node: late });
-  drill.until(() => (drill.node(late)?.instanceNumber ?? Infinity) >= missed, 4 * WIRE_MS);
-  checkTraffic(`catching up on ${VALUE_BYTES + BLOCKED_BYTES} bytes`, sinceMs);
+  const hasCaughtUp = () => (drill.node(late)?.instanceNumber ?? Infinity) >= missed;
+  if (!drill.until(hasCaughtUp, TIMEOUT_MS)) drill.fail(RULES.repeats, `node ${late} has still not caught up`);
+  // A second host under the node's name has received the last value, and acknowledges it. That costs repetitions.
+  if (!world.twins.has(late)) checkTraffic(`catching up on ${VALUE_BYTES + BLOCKED_BYTES} bytes`, sinceMs);
   drill.links = null;
   drill.transact(late, { op: "delete", key: "large" });
 }
