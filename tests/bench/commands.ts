@@ -19,7 +19,7 @@ import { EtcdConnection } from "./etcd_connection.ts";
 import { Profile } from "./profile.ts";
 import { cpuMsOf, type PaxosOptions } from "./systems.ts";
 import { formatTable, median, ratioCell, rounded, type Table, withBestInBold } from "./table.ts";
-import { passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
+import { fetchPackagesOf, passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 const MODES = [{ name: "Default", flags: [] }, { name: "`--master`", flags: ["--master"] }];
 const BANK = { machine: fromFileUrl(new URL("../machine/examples/bank.ts", import.meta.url)) };
@@ -185,7 +185,7 @@ async function manyAccounts(): Promise<Table> {
 }
 
 const options = parseOptions();
-await enterPrivateNetwork();
+await enterPrivateNetwork({ prepare: () => fetchPackagesOf(options.against === undefined ? [] : [options.against]) });
 if (options.profile) passV8FlagsToPrograms();
 if (options.against !== undefined) await compareWith(options.against);
 else {

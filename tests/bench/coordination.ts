@@ -17,6 +17,7 @@ import { takeTurns } from "./rounds.ts";
 import { type CostRow, formatCosts, parseCount, parseSystems, selectRows, variantsOf } from "./selection.ts";
 import { leaderOf, startPaxos } from "./systems.ts";
 import { figure, median } from "./table.ts";
+import { fetchPackagesOf } from "./versions.ts";
 
 interface System {
   readonly heading: string;
@@ -86,7 +87,7 @@ async function measure(systems: readonly System[]): Promise<CostRow[]> {
   return rows;
 }
 
-await enterPrivateNetwork({ removesTemporaryFiles: true });
+await enterPrivateNetwork({ removesTemporaryFiles: true, prepare: () => fetchPackagesOf(options.against) });
 await using stack = new AsyncDisposableStack();
 const systems = await startSystems(stack);
 const headings = systems.map(({ heading }) => heading);

@@ -27,6 +27,7 @@ import { etcdVersion } from "./etcd_cluster.ts";
 import { percentile, takeTurns } from "./rounds.ts";
 import { parseCount, parseSystems, selectRows, variantsOf } from "./selection.ts";
 import { formatTable, withBestInBold } from "./table.ts";
+import { fetchPackagesOf } from "./versions.ts";
 
 const SEED = 1;
 const ROUND_MS = 1500;
@@ -279,7 +280,7 @@ async function compare(selected: readonly System[], layout: Layout): Promise<str
 }
 
 const options = parseOptions();
-await enterPrivateNetwork({ removesTemporaryFiles: true });
+await enterPrivateNetwork({ removesTemporaryFiles: true, prepare: () => fetchPackagesOf(options.against) });
 try {
   await using stack = new AsyncDisposableStack();
   const systems = await selectSystems(stack);

@@ -28,6 +28,7 @@ import {
   variantsOf,
 } from "./selection.ts";
 import { cpuMsOf, largestMemoryMbOf, startPaxos } from "./systems.ts";
+import { fetchPackagesOf } from "./versions.ts";
 
 /** With addresses in 127.0.0.0/8, an idle cluster would not keep its leader as a deployed one does. */
 const HOST = "10.77.0.1";
@@ -161,7 +162,7 @@ async function measureMemory(systems: readonly System[]): Promise<CostRow[]> {
   return [["memory of the largest node, MB", await Promise.all(systems.map(({ pids }) => largestMemoryMbOf(pids)))]];
 }
 
-await enterPrivateNetwork({ removesTemporaryFiles: true });
+await enterPrivateNetwork({ removesTemporaryFiles: true, prepare: () => fetchPackagesOf(options.against) });
 await runOrThrow("ip", "address", "add", `${HOST}/32`, "dev", "lo");
 await using stack = new AsyncDisposableStack();
 const systems = options.withPeer ? [await startEtcd(stack)] : [];

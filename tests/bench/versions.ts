@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { resolve, toFileUrl } from "@std/path";
 import { selfCommand } from "../../src/cli/shared/self.ts";
+import { runOrThrow } from "../network/hosts.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { checkOut } from "../support/releases.ts";
 import { median, printTable } from "./table.ts";
@@ -39,6 +40,16 @@ export async function serverOf(version: string, stack: AsyncDisposableStack): Pr
   // The import map decides which version's library a machine gets.
   const map = new URL("src/npm_import_map.json", main);
   return args.map((arg) => arg.startsWith("--import-map=") ? `--import-map=${map}` : arg);
+}
+
+/** Downloads the packages of other versions, whose nodes will run without a network. */
+export async function fetchPackagesOf(versions: readonly string[] = []): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  for (const version of versions) {
+    const main = await programOf(version, stack);
+    const map = new URL("src/npm_import_map.json", main);
+    await runOrThrow(Deno.execPath(), "cache", "--quiet", "--no-config", `--import-map=${map}`, main);
+  }
 }
 
 /** Waits until all members are admitted. Another version may choose its quota only afterwards. */

@@ -7,9 +7,11 @@ export const DEFAULT_QUEUE_MS = 100;
 
 /**
  * Restarts this program in a network of its own, which ends with it, as do all its processes. Returns only in there.
- * With `removesTemporaryFiles`, it also gets a TMPDIR that ends with it.
+ * With `removesTemporaryFiles`, it also gets a TMPDIR that ends with it. `prepare` runs once, while there is a network.
  */
-export async function enterPrivateNetwork({ removesTemporaryFiles = false } = {}): Promise<void> {
+export async function enterPrivateNetwork(
+  { removesTemporaryFiles = false, prepare = async () => {} } = {},
+): Promise<void> {
   if (Deno.env.has(IS_PRIVATE)) {
     // `Hosts` keeps files here, which an interrupted run would leave behind.
     for (const directory of ["/run/netns", "/etc/netns"]) {
@@ -22,6 +24,7 @@ export async function enterPrivateNetwork({ removesTemporaryFiles = false } = {}
     console.error(`This run needs ${NAMESPACES.name}.`);
     Deno.exit(2);
   }
+  await prepare();
   const directory = removesTemporaryFiles ? Deno.makeTempDirSync({ prefix: "paxos-private-" }) : undefined;
   const child = new Deno.Command("unshare", {
     args: ["--net", "--pid", "--mount-proc", "--kill-child", ...denoRun(Deno.mainModule), ...Deno.args],

@@ -14,7 +14,7 @@ import { enterPrivateNetwork } from "../../network/shaping.ts";
 import { optionsOf } from "../../torture/deploys/script.ts";
 import { parseCount, selectRows } from "../selection.ts";
 import { figure } from "../table.ts";
-import { serverOf } from "../versions.ts";
+import { fetchPackagesOf, serverOf } from "../versions.ts";
 import type { System } from "./database.ts";
 import { paxosSystem } from "./paxos.ts";
 import { openPostgres } from "./postgres.ts";
@@ -79,7 +79,7 @@ const { names, against, details, ...plan } = optionsOf("tests/bench/apps/run.ts"
   };
 });
 
-await enterPrivateNetwork({ removesTemporaryFiles: true });
+await enterPrivateNetwork({ removesTemporaryFiles: true, prepare: () => fetchPackagesOf(against) });
 await using stack = new AsyncDisposableStack();
 for (const version of against) {
   const program = await serverOf(version, stack).catch((error) => {
