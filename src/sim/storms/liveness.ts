@@ -38,6 +38,9 @@ const PARTITION_WRITES = 4;
 /** Time limit for those extra writes, measured on the slowest clock. */
 const PARTITION_LIMIT_MS = 3000;
 
+/** How long nodes must keep up with a leader that never rests, to count as converged. */
+const FOLLOWED_INSTANCES = 100;
+
 /** Clients reserved for the liveness phase. The others may still be waiting on earlier requests. */
 export const LIVENESS_CLIENTS = 3;
 
@@ -74,6 +77,8 @@ export class LivenessPhase implements Scheduler {
   #drill: Drill | null = null;
   /** The event at which a write of the storm's workload was last acknowledged, or a timer proposed. */
   #backlogEvent = 0;
+  /** Set while `#converged` waits for the nodes of a state machine. */
+  #instanceToReach: number | null = null;
 
   /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
   constructor(
@@ -363,14 +368,20 @@ export class LivenessPhase implements Scheduler {
 
   /**
    * Returns whether all nodes can vote in the same instance. It stops a state machine's timers, which may never let
-   * them rest.
+   * them rest. A leader that proposes each timer as it applies the last one cannot be stopped, and stays ahead of its
+   * spare followers. It is then enough that all nodes have followed it for `FOLLOWED_INSTANCES`.
    */
   #converged(): boolean {
     for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
       if (node !== null) node.replication.proposals.holds ??= () => false;
     }
     const nodes = this.#healthyHosts().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
-    return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.membership.voter.hasVote);
+    if (!nodes.every((node) => node?.membership.voter.hasVote)) return false;
+    const instances = nodes.map((node) => node!.instanceNumber);
+    if (this.subject.createMachine) this.#instanceToReach ??= Math.max(...instances) + FOLLOWED_INSTANCES;
+    const hasConverged = new Set(instances).size <= 1 || Math.min(...instances) >= (this.#instanceToReach ?? Infinity);
+    if (hasConverged) this.#instanceToReach = null;
+    return hasConverged;
   }
 
   /** Join requests are forwarded only once, so during a partition a node must be within two hops of the master. */
