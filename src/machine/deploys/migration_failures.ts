@@ -1,6 +1,6 @@
-import { isMigration, versionOfMigration } from "../run/maintenance_updates.ts";
+import { isMigration, isSwitch, versionOfMigration } from "../run/maintenance_updates.ts";
 import { causeOfCode } from "../../store/refusals.ts";
-import type { CommitResult } from "../../store/operations.ts";
+import type { CommitResult, Invocation } from "../../store/operations.ts";
 import type { MachineNode } from "../run/runtime_node.ts";
 import { isRepair } from "../run/repair.ts";
 
@@ -53,10 +53,7 @@ export class MigrationFailures {
       const { call } = result.operation;
       if (result.kind === "applied") {
         if (this.#failure !== null && isRepair(call)) this.#failure = null;
-      } else if (
-        result.kind === "refused" && call.kind === "maintenance" && isMigration(call) &&
-        versionOfMigration(call) === model.version
-      ) {
+      } else if (result.kind === "refused" && this.#isOwnWork(call)) {
         const { code, text } = result;
         const known = this.recent;
         // Log only new failures. For lack of space, compare the codes, because the sizes in the text vary.
@@ -71,5 +68,12 @@ export class MigrationFailures {
         this.#failure = { text, code, retryAtMs, sinceMs, leaseAtMs, at: state.dataVersion };
       }
     }
+  }
+
+  /** The pages of another build do not count, or its retries would keep a fix from taking over. */
+  #isOwnWork(call: Invocation): boolean {
+    const { program, dataVersion } = this.node.state;
+    return call.kind === "maintenance" && isMigration(call) && versionOfMigration(call) === program.model.version &&
+      (isSwitch(call) || !dataVersion.isUnrecorded);
   }
 }

@@ -28,6 +28,11 @@ export function isMigration(call: Invocation): boolean {
   return call.kind === "maintenance" && (callOf(call).name === ".migrate" || callOf(call).name === ".takeOver");
 }
 
+/** Returns whether a call lets a build take over. */
+export function isSwitch(call: MaintenanceCall): boolean {
+  return callOf(call).name === ".takeOver";
+}
+
 /** Returns the version of the build that has proposed a switch or a page. */
 export function versionOfMigration(call: MaintenanceCall): unknown {
   const { argument } = callOf(call);

@@ -102,6 +102,20 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
+  Deno.test(`the old build's retries of a halted migration do not hold back its fix, ${mode}`, () => {
+    const cluster = filled();
+    cluster.deploy(build("broken", halting));
+    const [old = "A"] = cluster.masters;
+    // The nodes with the fix cannot tell that they are a majority until they have seen the old build fail.
+    cluster.isLost = (from, to) => from !== to && from !== old && to !== old;
+    cluster.deploy(build("fix"), NAMES.filter((name) => name !== old));
+    cluster.run(12_000);
+    assertEquals(cluster.stored("payments")[9], 10);
+    cluster.isLost = () => false;
+    cluster.run(10_000);
+    assertConverted(cluster);
+  });
+
   Deno.test(`another build takes over a running migration, and each item is converted once, ${mode}`, () => {
     const cluster = filled();
     cluster.deploy(build("first"), "A");
