@@ -55,6 +55,16 @@ class Supervisor {
     return Math.max(...Object.values(this.#deaths));
   }
 
+  /** Like `deaths`, without a first trial that has shared its turn with other calls, which a node does not count. */
+  get countedDeaths(): number {
+    return Math.max(
+      ...Object.entries(this.#deaths).map(([name, deaths]) => {
+        const [history] = Deno.readTextFileSync(`${this.dir}/state/fatal/${name}.calls`).split("\n");
+        return deaths - Number(JSON.parse(history!).deaths.some((death: { isShared?: boolean }) => death.isShared));
+      }),
+    );
+  }
+
   kill(signal?: Deno.Signal): Promise<unknown> {
     return Promise.all([...this.#nodes.values()].map((node) => node.kill(signal)));
   }
@@ -108,7 +118,8 @@ supervisedTest("a repeating timer with endless promise chains is refused, and ot
   await supervisor.logged("a call of the command tick is refused");
   await supervisor.run("propose", '["note","last"]');
   const notes = await supervisor.run("kv", "list", "_machine/notes/");
-  assertEquals([notes.match(/after/g)!.length, supervisor.deaths], [notes.match(/before/g)!.length, 2]);
+  assertEquals(notes.match(/after/g)!.length, notes.match(/before/g)!.length);
+  assertEquals(supervisor.countedDeaths, 2);
 });
 
 supervisedTest("the watchdog spares a process that is blocked or paused during a call", async (supervisor) => {
