@@ -41,7 +41,7 @@ const SLOWEST = [
  * The long suite runs these files last, one at a time. They fail if a node misses one of its own deadlines, such as the
  * 400 ms for which `/readyz` waits for the peers, so beside other files they would measure the host.
  */
-const EXCLUSIVE = ["tests/server/consul/leaks_test.ts"];
+const EXCLUSIVE = ["tests/server/consul/leaks_test.ts", "tests/network/high_latency_test.ts"];
 const PROGRESS_MS = 30_000;
 
 const isLong = Deno.args[0] === "--long";
