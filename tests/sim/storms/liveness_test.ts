@@ -1,9 +1,12 @@
+import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { FollowingNode } from "../../../src/mod.ts";
 import type { PeerMessage } from "../../../src/protocol/messages.ts";
 import { linksExcept } from "../../../src/sim/faults/connections.ts";
 import { isConnected } from "../../../src/sim/faults/losses.ts";
 import { Replay, replay } from "../../../src/sim/shrink/replay.ts";
+import { Storm, type Subject } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
+import Conveyor from "../../machine/examples/conveyor.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step, write } from "../shrink/schedule_builder.ts";
 
@@ -129,4 +132,32 @@ longTest("processing a storm's queued writes does not count as a livelock", () =
   });
   assertEquals(violation, null);
   assert(events - steps.length > 10_000, `only ${events} events`);
+});
+
+/** Node C handles a message only once its peers are two instances further. */
+class TrailingNode extends FollowingNode {
+  readonly #held: [from: string, message: PeerMessage, instanceNumber: number][] = [];
+
+  override receive(from: string, message: PeerMessage) {
+    const { instanceNumber } = message as { instanceNumber?: number };
+    if (this.name !== "C" || instanceNumber === undefined) return super.receive(from, message);
+    this.#held.push([from, message, instanceNumber]);
+    while (this.#held[0]![2] + 2 <= instanceNumber) {
+      const [sender, held] = this.#held.shift()!;
+      super.receive(sender, held);
+    }
+  }
+}
+
+longTest("a node may trail a leader that never rests, but not one that does", () => {
+  const cluster = { nodes: 3, nodeClass: TrailingNode, stormMs: 2000, founded: true, bare: true, losesForGood: false };
+  const violationOf = (subject: Subject) => new Storm({ seed: 1, forks: [] }, subject).run().violation;
+  const { sample, check } = definitionOf(new Conveyor());
+  assertEquals(violationOf({ ...cluster, createMachine: () => new Conveyor(), sample, check }), null);
+  assertEquals(violationOf(cluster)?.kind, "liveness");
+});
+
+longTest("a node catches up over a slow link although a node of an earlier cluster acknowledges for it", () => {
+  const { maxSessions: _, ...schedule } = scheduleOf([{ kind: "stray", node: "C", instanceNumber: 1 }], "liveness");
+  assertEquals(replay({ ...schedule, shortcuts: ["saves"] }, { faults: ["links"] }).violation, null);
 });
