@@ -5,7 +5,9 @@ import { type StandardSchema, validate } from "./schema.ts";
 const MAX_DEPTH = 6;
 /** Each option of a recursive union reads the same fields again, so the reads grow exponentially with the depth. */
 const MAX_READS = 1000;
-/** The parts of a JSON Schema that may be computed, as from the clock. So may any number. */
+/**
+ * Keys of a JSON Schema that the outline omits, like all numbers, because they may be computed anew in each process.
+ */
 const SAMPLE = /^(default|examples?)$/;
 
 /**

@@ -25,7 +25,7 @@ export function migrationCall(version: number): MaintenanceCall {
 
 /** Returns whether a call is a switch or a page. */
 export function isMigration(call: Invocation): boolean {
-  return call.kind === "maintenance" && (callOf(call).name === ".migrate" || callOf(call).name === ".takeOver");
+  return call.kind === "maintenance" && (callOf(call).name === ".migrate" || isSwitch(call));
 }
 
 /** Returns whether a call lets a build take over. */
