@@ -167,6 +167,15 @@ longTest("the dry run names an old item on which a new index loops", () => {
   assertMatch(outputOf(looping, shop(1)), /: stock upgrade the index prices.other was stopped .*, for prices\/tea/);
 });
 
+longTest("the dry run reports a conversion that loops, and restores the globals", () => {
+  const looping = inCents(() => {
+    for (;;);
+  });
+  const { now } = performance;
+  assertMatch(outputOf(looping, shop(1)), /: stock upgrade it was stopped after/);
+  assertEquals(performance.now, now);
+});
+
 Deno.test("a storm reports a failing migration", () => {
   assertEquals(firstViolation(inCents(() => Object().a.b), shop(1))?.rule, "every migration succeeds");
   const unindexed = { collections: { prices: collection() } };

@@ -10,7 +10,6 @@ import type { MachineData } from "../../machine/run/machine_data.ts";
 import { Call } from "../../machine/run/call.ts";
 import { describeThrown } from "../../machine/run/machine_errors.ts";
 import { excerpt } from "../../protocol/describe_messages.ts";
-import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { bulkLimitMs, machineView } from "../../sim/storms/machine_view.ts";
 import { kindOfCode } from "../../store/refusals.ts";
 import type { CommandPlace } from "../../store/state_machine.ts";
@@ -18,7 +17,6 @@ import { type Diagnosis, unknownTimerAdvice } from "./diagnosis.ts";
 import { boundSampleOf, definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { versionExample } from "./old_data.ts";
 import { commandCall, Replica } from "./replica.ts";
-import { endsInTime } from "./time_limit.ts";
 
 /** How many commands of the deployed build are tried on each state. */
 const OLD_CALLS = 50;
@@ -104,9 +102,7 @@ function trial(create: () => Replicable, state: string, place: CommandPlace) {
   const limitMs = bulkLimitMs(machine);
   return (value: string) => {
     replica.restore(state);
-    let outcome: ReturnType<Replica["apply"]> = { applied: false };
-    const apply = () => outcome = replica.apply(commandCall(value), place);
-    withStubbedGlobals(0, () => {}, () => endsInTime(limitMs, apply));
-    return { ...outcome, error: replica.thrown };
+    const outcome = replica.applyInTime(commandCall(value), place, { state, limitMs, seed: 0 });
+    return { applied: false, ...outcome, error: replica.thrown };
   };
 }

@@ -7,6 +7,19 @@ import { type Applied, type CommandPlace, PLACE } from "../../store/state_machin
 import type { Row } from "../../store/steps.ts";
 import { timeLimitOf } from "../../sim/storms/machine_view.ts";
 import type { Replicable } from "../../machine/program.ts";
+import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
+import { endsInTime } from "./time_limit.ts";
+
+type Outcome = Applied & { readonly code?: string; readonly data?: string };
+
+/** How `applyInTime` runs a call. */
+interface Conditions {
+  /** The rows that the replica has, as JSON. */
+  readonly state: string;
+  readonly limitMs: number;
+  /** Selects the answers of the global clocks and random sources. */
+  readonly seed: number;
+}
 
 /** Returns the call of a command. A replica has no sessions. */
 export function commandCall(text: string): SingleCall {
@@ -35,7 +48,7 @@ export class Replica {
   }
 
   /** Turns an error into a refusal, as a node does. */
-  apply(call: SingleCall, place: CommandPlace): Applied & { readonly code?: string; readonly data?: string } {
+  apply(call: SingleCall, place: CommandPlace): Outcome {
     this.thrown = undefined;
     this.#machine[PLACE] = place;
     try {
@@ -45,6 +58,16 @@ export class Replica {
       const { text, ...details } = refusalOf(error);
       return { applied: false, result: text, ...details };
     }
+  }
+
+  /** Returns `null` if the call has exceeded its time limit. */
+  applyInTime(call: SingleCall, place: CommandPlace, { state, limitMs, seed }: Conditions): Outcome | null {
+    let outcome: Outcome | null = null;
+    const hasEnded = endsInTime(limitMs, (isRepeat) => {
+      if (isRepeat) this.restore(state);
+      outcome = withStubbedGlobals(seed, () => {}, () => this.apply(call, place));
+    });
+    return hasEnded ? outcome : null;
   }
 
   /** Runs the pending migrations from this place on, and returns the next instance. Throws if one fails. */

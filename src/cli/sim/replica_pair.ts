@@ -4,8 +4,6 @@ import type { Replicable } from "../../machine/program.ts";
 import { type Outcome, PAUSES, runWorker, WORKERS } from "./steps.ts";
 import { OVERLONG_ADVICE } from "../../store/refusals.ts";
 import { utf8Bytes } from "../../store/limits.ts";
-import type { Applied } from "../../store/state_machine.ts";
-import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../machine/run/call_names.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import type { DeployCheck } from "./deploy_check.ts";
@@ -119,11 +117,14 @@ export class ReplicaPair {
   #deploy(): Diagnosis | null {
     const machine = this.createMachine();
     const migrating = new Replica(machine);
-    migrating.restore(this.#state);
     const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     try {
       const limitMs = bulkLimitMs(machine);
-      const migrate = () => place.instanceNumber = migrating.runMaintenance(place);
+      const start = { ...place };
+      const migrate = (): void => {
+        migrating.restore(this.#state);
+        place.instanceNumber = migrating.runMaintenance(start);
+      };
       if (!endsInTime(limitMs, migrate)) throw new Error(`it was stopped after ${limitMs} ms`);
     } catch (error) {
       const ofIndex = this.#checkIndexes(JSON.stringify(migrating.rows), OLD_ITEM_RULE);
@@ -152,8 +153,8 @@ export class ReplicaPair {
     const before = this.#state;
     const restarted = this.#second = this.#restarted(before);
     const limitMs = restarted.timeLimitMs;
-    let one = this.#apply(this.#first, call);
-    const other = one && this.#apply(restarted, call);
+    let one = this.#apply(this.#first, before, call);
+    const other = one && this.#apply(restarted, before, call);
     const ofWrite = this.writes.unfinished && this.writes.diagnose(this.createMachine(), limitMs);
     if (one === null || other === null) {
       return ofWrite ??
@@ -165,7 +166,7 @@ export class ReplicaPair {
     if (ofIndex !== null) return ofIndex;
     const differs = (from: typeof one) => from?.response !== other.response || from.state !== other.state;
     for (let again = 0; differs(one) && again < REPETITIONS; again++) {
-      if (!differs(this.#apply(this.#restarted(before), call))) continue;
+      if (!differs(this.#apply(this.#restarted(before), before, call))) continue;
       // The output varies even without a restore, as with node:crypto. That is no bug, because replicas apply whatever
       // the proposer's output is.
       this.#first.restore(other.state);
@@ -199,14 +200,14 @@ export class ReplicaPair {
   }
 
   /** Returns `null` if the call has exceeded its time limit. */
-  #apply(replica: Replica, call: SingleCall): (Outcome & { readonly state: string }) | null {
+  #apply(replica: Replica, state: string, call: SingleCall): (Outcome & { readonly state: string }) | null {
     const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     this.writes.unfinished = null;
-    let outcome: Applied = { applied: false };
-    const run = () => endsInTime(replica.timeLimitMs, () => outcome = replica.apply(call, place));
     // A command runs only on the proposer, and may use any clock or random source. So both replicas get the same
     // readings from them.
-    if (!withStubbedGlobals(2 * this.#count + 1, () => {}, run)) return null;
+    const seed = 2 * this.#count + 1;
+    const outcome = replica.applyInTime(call, place, { state, limitMs: replica.timeLimitMs, seed });
+    if (outcome === null) return null;
     const { applied, result } = outcome;
     return {
       response: applied ? result ?? "nothing" : `refused: ${result}`,

@@ -1,9 +1,11 @@
 import { cpuUsage } from "node:process";
 import { isMainThread } from "node:worker_threads";
 import { Watchdog } from "../../server/host/watchdog.ts";
+import { globalsRestorer } from "../../server/user_code/stubbed_globals.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";
+import { withinCpuTime } from "../shared/cpu_limit.ts";
 
 /** The time limit after any call has timed out. It is short because shrinking repeats that call many times. */
 const SHRINKING_MS = 200;
@@ -24,11 +26,22 @@ export function resetTimeLimit(): void {
   hasTimedOut = false;
 }
 
-/** Returns whether a call of the user's state machine has ended within its limit. */
-export function endsInTime(limitMs: number, call: () => void): boolean {
-  const tookMs = runWithin(hasTimedOut ? Math.min(limitMs, SHRINKING_MS) : limitMs, call) ?? Infinity;
-  hasTimedOut ||= tookMs === Infinity;
-  return tookMs !== Infinity;
+/**
+ * Returns whether a call of the user's state machine has ended within its limit. Only CPU time counts, so a call that
+ * has met a pause or a busy host is repeated.
+ */
+export function endsInTime(limitMs: number, call: (isRepeat: boolean) => void): boolean {
+  const restoreGlobals = globalsRestorer();
+  const run = (isRepeat: boolean): void => {
+    restoreGlobals();
+    call(isRepeat);
+  };
+  const result = hasTimedOut
+    ? withinCpuTime(Math.min(limitMs, SHRINKING_MS), run, { longAttemptMs: 0 })
+    : withinCpuTime(limitMs, run);
+  restoreGlobals();
+  hasTimedOut ||= result === null;
+  return result !== null;
 }
 
 /**

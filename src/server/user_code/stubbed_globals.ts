@@ -108,10 +108,27 @@ function dateWith(now: (what: string) => number): DateConstructor {
   });
 }
 
+/** What the current replacements hide, oldest first. */
+const hidden: (readonly [target: object, key: string, descriptor: PropertyDescriptor | undefined])[] = [];
+
+/** Returns a function that undoes all later replacements. Call it after an interruption, which skips `finally`. */
+export function globalsRestorer(): () => void {
+  const depth = hidden.length;
+  return () => {
+    // An entry goes only once it is restored, because this loop may be interrupted too.
+    for (; hidden.length > depth; hidden.pop()) {
+      const [target, key, descriptor] = hidden.at(-1)!;
+      if (descriptor === undefined) Reflect.deleteProperty(target, key);
+      else Object.defineProperty(target, key, descriptor);
+    }
+  };
+}
+
 function withReplaced<T>(replaced: readonly Replacement[], run: () => T): T {
-  const before = replaced.map(([target, key]) => Object.getOwnPropertyDescriptor(target, key));
+  const restore = globalsRestorer();
   try {
     for (const [target, key, descriptor] of replaced) {
+      hidden.push([target, key, Object.getOwnPropertyDescriptor(target, key)]);
       Object.defineProperty(target, key, {
         ...descriptor,
         configurable: true,
@@ -120,10 +137,6 @@ function withReplaced<T>(replaced: readonly Replacement[], run: () => T): T {
     }
     return run();
   } finally {
-    for (const [index, [target, key]] of replaced.entries()) {
-      const descriptor = before[index];
-      if (descriptor === undefined) Reflect.deleteProperty(target, key);
-      else Object.defineProperty(target, key, descriptor);
-    }
+    restore();
   }
 }

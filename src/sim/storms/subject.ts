@@ -79,7 +79,7 @@ export interface Subject {
   readonly describeError?: (error: unknown) => string;
   /**
    * Interrupts a call of the state machine at its time limit. Returns whether the call ended by itself before the
-   * limit.
+   * limit. After a pause of the process, it starts the call again.
    *
    * @internal
    */
