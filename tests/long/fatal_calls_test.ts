@@ -29,6 +29,8 @@ export default machine({
   queries: { help: () => help(), count: ({ notes }) => notes.scan().length },
 });`;
 
+const REFUSED_MS = 60_000;
+
 class Supervisor {
   readonly #deaths = { A: 0, B: 0 };
   readonly #nodes = new Map<string, PaxosProcess>();
@@ -55,12 +57,19 @@ class Supervisor {
     return Math.max(...Object.values(this.#deaths));
   }
 
-  /** Like `deaths`, without a first trial that has shared its turn with other calls, which a node does not count. */
+  /**
+   * Like `deaths`, but only those that the first refusal must prevent or has needed. A node does not count a first trial
+   * that has shared its turn. Later, it may try the timer's next call, or the same call once the refusal has expired.
+   */
   get countedDeaths(): number {
     return Math.max(
       ...Object.entries(this.#deaths).map(([name, deaths]) => {
         const [history] = Deno.readTextFileSync(`${this.dir}/state/fatal/${name}.calls`).split("\n");
-        return deaths - Number(JSON.parse(history!).deaths.some((death: { isShared?: boolean }) => death.isShared));
+        const trials: { id: number; atMs: number; isShared?: boolean }[] = JSON.parse(history!).deaths;
+        const shared = trials[0]?.isShared ? 1 : 0;
+        const [first, ...later] = trials.slice(shared);
+        const allowed = later.filter(({ id, atMs }) => id !== first!.id || atMs >= first!.atMs + REFUSED_MS);
+        return deaths - shared - allowed.length;
       }),
     );
   }

@@ -38,7 +38,9 @@ async function findInCalls(machine: string): Promise<string> {
 }
 
 systemTest("torture detects batches of queries that share an old read barrier", async () => {
-  assertMatch(await findInCalls("old_barrier_journal.ts"), /a default query has missed line/);
+  // An embedded node that is behind a token needs the barrier too. Its client notices a stale answer, and refuses it.
+  const symptoms = /a default query has missed line|node .: a call has failed: .*the token in atLeast is/;
+  assertMatch(await findInCalls("old_barrier_journal.ts"), symptoms);
 });
 
 systemTest("torture detects queries that ignore their token", async () => {
