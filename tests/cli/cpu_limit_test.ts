@@ -27,3 +27,25 @@ systemTest("code that waits for a core in several short attempts does not count 
   };
   assertEquals(withinCpuTime(5, run, { cpuMs: () => 0 }), "done");
 });
+
+systemTest("a run that ends in a longer attempt has still exceeded its limit", () => {
+  let cpuMs = 0;
+  const run = (isRepeat: boolean) => {
+    if (!isRepeat) { while (true); }
+    cpuMs += 30;
+    return Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+  };
+  assertEquals(withinCpuTime(20, run, { cpuMs: () => cpuMs }), null);
+});
+
+systemTest("the CPU time of other threads does not count", async () => {
+  const code = "postMessage(0); for (const end = Date.now() + 60_000; Date.now() < end;);";
+  const worker = new Worker(`data:text/javascript,${encodeURIComponent(code)}`, { type: "module" });
+  await new Promise((resolve) => worker.onmessage = resolve);
+  const waitOnce = (isRepeat: boolean) => isRepeat || Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  try {
+    assertEquals(withinCpuTime(200, waitOnce), true);
+  } finally {
+    worker.terminate();
+  }
+});

@@ -58,8 +58,8 @@ class Supervisor {
   }
 
   /**
-   * Like `deaths`, but only those that the first refusal must prevent or has needed. A node does not count a first trial
-   * that has shared its turn. Later, it may try the timer's next call, or the same call once the refusal has expired.
+   * Like `deaths`, but only those that the first refusal must prevent or has needed. A node does not count a first
+   * trial that has shared its turn. Later, it may try the timer's next call, or the same one after the refusal.
    */
   get countedDeaths(): number {
     return Math.max(

@@ -1,5 +1,5 @@
 // A time limit whose verdict does not depend on pauses of the process, or on the load of the host.
-import { cpuUsage } from "node:process";
+import { threadCpuUsage } from "node:process";
 import { runWithin } from "../../system/platform/run_within.ts";
 
 /** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
@@ -20,29 +20,40 @@ interface CpuLimitOptions {
   readonly cpuMs?: () => number;
 }
 
-function processCpuMs(): number {
-  const { user, system } = cpuUsage();
-  return (user + system) / 1000;
+/** A reading takes longer than most calls, so it is reused for this long. */
+const READING_AGE_MS = 5;
+let reading = { atMs: -Infinity, cpuMs: 0 };
+/** The global clock is replaced while a user's code runs. */
+const now = performance.now.bind(performance);
+
+/** Returns the CPU time of this thread. That of the process would include the other workers. */
+export function threadCpuMs(): number {
+  if (now() - reading.atMs > READING_AGE_MS) {
+    const { user, system } = threadCpuUsage();
+    reading = { atMs: now(), cpuMs: (user + system) / 1000 };
+  }
+  return reading.cpuMs;
 }
 
 /**
- * Returns the result of `run`, or `null` if it blocks or is still running after `limitMs` of CPU time. Only elapsed
- * time can interrupt a loop, so on a busy host `run` is started again with a longer timeout. It must then discard what
- * it has done.
+ * Returns the result of `run`, or `null` if it blocks or needs more CPU time than `limitMs`. Only elapsed time can
+ * interrupt a loop, so on a busy host `run` is started again with a longer timeout. It must then discard what it has
+ * done.
  */
 export function withinCpuTime<T>(
   limitMs: number,
   run: (isRepeat: boolean) => T,
-  { longAttemptMs = LONG_ATTEMPT_MS, cpuMs = processCpuMs }: CpuLimitOptions = {},
+  { longAttemptMs = LONG_ATTEMPT_MS, cpuMs = threadCpuMs }: CpuLimitOptions = {},
 ): T | null {
   let idleAttempts = 0;
   for (let timeoutMs = SLACK * limitMs, isRepeat = false;; isRepeat = true) {
     const startMs = cpuMs();
     const results: T[] = [];
-    runWithin(timeoutMs, () => results.push(run(isRepeat)));
-    if (results.length > 0) return results[0]!;
-    const usedMs = cpuMs() - startMs;
+    const tookMs = runWithin(timeoutMs, () => results.push(run(isRepeat))) ?? Infinity;
+    // The CPU time is coarse, so it may exceed the elapsed time of a short run.
+    const usedMs = Math.min(cpuMs() - startMs, tookMs);
     if (usedMs > limitMs) return null;
+    if (results.length > 0) return results[0]!;
     const isIdle = timeoutMs >= longAttemptMs && usedMs < IDLE_SHARE * timeoutMs;
     if (!isIdle) timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
     else if (++idleAttempts === 2) return null;

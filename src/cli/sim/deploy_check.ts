@@ -97,12 +97,12 @@ function checkedData(create: () => Replicable, state: string): MachineData {
 
 /** Returns a function that runs a command on a copy of the state. */
 function trial(create: () => Replicable, state: string, place: CommandPlace) {
-  const machine = create();
-  const replica = new Replica(machine);
-  const limitMs = bulkLimitMs(machine);
+  const replica = new Replica(create);
+  const limitMs = bulkLimitMs(create());
   return (value: string) => {
     replica.restore(state);
     const outcome = replica.applyInTime(commandCall(value), place, { state, limitMs, seed: 0 });
+    if (outcome === null) replica.restart(state);
     return { applied: false, ...outcome, error: replica.thrown };
   };
 }

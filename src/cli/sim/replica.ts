@@ -31,9 +31,10 @@ export class Replica {
   /** What the last command has thrown. A node keeps only its text. */
   thrown: unknown;
   readonly timeLimitMs: number;
-  readonly #machine: StandaloneMachine;
+  #machine: StandaloneMachine;
 
-  constructor(machine: Replicable) {
+  constructor(private readonly createMachine: () => Replicable) {
+    const machine = createMachine();
     this.#machine = standaloneOf(machine);
     this.timeLimitMs = timeLimitOf(machine);
   }
@@ -45,6 +46,12 @@ export class Replica {
   /** Takes the rows as JSON. */
   restore(state: string): void {
     this.#machine.restore(fromJson(state));
+  }
+
+  /** Like `restore`, with a new machine. An interruption can leave the indexes of the old one half updated. */
+  restart(state: string): void {
+    this.#machine = standaloneOf(this.createMachine());
+    this.restore(state);
   }
 
   /** Turns an error into a refusal, as a node does. */
@@ -64,7 +71,7 @@ export class Replica {
   applyInTime(call: SingleCall, place: CommandPlace, { state, limitMs, seed }: Conditions): Outcome | null {
     let outcome: Outcome | null = null;
     const hasEnded = endsInTime(limitMs, (isRepeat) => {
-      if (isRepeat) this.restore(state);
+      if (isRepeat) this.restart(state);
       outcome = withStubbedGlobals(seed, () => {}, () => this.apply(call, place));
     });
     return hasEnded ? outcome : null;

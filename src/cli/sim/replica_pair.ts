@@ -53,8 +53,8 @@ export class ReplicaPair {
     this.#checkIndexes = indexFunctionCheck(createMachine());
     this.#create = createDeployed;
     this.#view = machineView({ createMachine: createDeployed });
-    this.#first = new Replica(createDeployed());
-    this.#second = new Replica(createDeployed());
+    this.#first = new Replica(createDeployed);
+    this.#second = new Replica(createDeployed);
     this.#state = JSON.stringify(this.#second.rows);
   }
 
@@ -115,14 +115,13 @@ export class ReplicaPair {
 
   /** Migrates the data once, as a proposer does, and restarts both replicas with the new build. */
   #deploy(): Diagnosis | null {
-    const machine = this.createMachine();
-    const migrating = new Replica(machine);
+    const migrating = new Replica(this.createMachine);
     const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     try {
-      const limitMs = bulkLimitMs(machine);
+      const limitMs = bulkLimitMs(this.createMachine());
       const start = { ...place };
       const migrate = (): void => {
-        migrating.restore(this.#state);
+        migrating.restart(this.#state);
         place.instanceNumber = migrating.runMaintenance(start);
       };
       if (!endsInTime(limitMs, migrate)) throw new Error(`it was stopped after ${limitMs} ms`);
@@ -143,7 +142,7 @@ export class ReplicaPair {
   }
 
   #restarted(state: string): Replica {
-    const replica = new Replica(this.#create());
+    const replica = new Replica(this.#create);
     replica.restore(state);
     return replica;
   }

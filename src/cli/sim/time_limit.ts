@@ -1,11 +1,9 @@
-import { cpuUsage } from "node:process";
-import { isMainThread } from "node:worker_threads";
 import { Watchdog } from "../../server/host/watchdog.ts";
 import { globalsRestorer } from "../../server/user_code/stubbed_globals.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { runWithin } from "../../system/platform/run_within.ts";
-import { withinCpuTime } from "../shared/cpu_limit.ts";
+import { threadCpuMs, withinCpuTime } from "../shared/cpu_limit.ts";
 
 /** The time limit after any call has timed out. It is short because shrinking repeats that call many times. */
 const SHRINKING_MS = 200;
@@ -64,9 +62,9 @@ export function withPromiseLimit<T>(run: (finishPromises: () => void) => T): Pro
 
 /** Runs the queued microtasks. At the limit, it discards the rest and throws. */
 function finishPromises(limitMs: number): void {
-  const before = cpuUsage();
+  const beforeMs = threadCpuMs();
   const hasEnded = Number.isFinite(runWithin(limitMs, () => runMicrotasks?.()));
-  if (hasEnded || cpuUsage(before).user / 1000 < PAUSED_CPU_MS) return;
+  if (hasEnded || threadCpuMs() - beforeMs < PAUSED_CPU_MS) return;
   const reason = `your code has left promises behind that were still running after ${Math.floor(limitMs / 1000)} s`;
   throw new ConfigurationError(`${reason}, which would block a node. ${ADVICE}`);
 }
@@ -77,7 +75,7 @@ function finishPromises(limitMs: number): void {
  */
 export async function awaitPromisesOf(path: string): Promise<void> {
   // A worker only loads files that have passed this test.
-  if (!isMainThread) return;
+  if ("WorkerGlobalScope" in globalThis) return;
   if (runMicrotasks === undefined) {
     console.error(`warning: this version of Deno cannot interrupt promises. If sim hangs, kill it. ${ADVICE}`);
   }
