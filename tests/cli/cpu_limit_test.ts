@@ -49,3 +49,9 @@ systemTest("the CPU time of other threads does not count", async () => {
     worker.terminate();
   }
 });
+
+systemTest("the wait for a late interruption is not charged to a run that has ended", () => {
+  // It ends between the timeout and the interruption, which comes 50 ms later.
+  const endLate = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 26);
+  assertEquals(withinCpuTime(20, endLate), "timed-out");
+});

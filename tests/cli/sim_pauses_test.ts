@@ -1,7 +1,9 @@
 // A pause of the process, or a busy host, changes no result of `paxos sim`.
 import { selfCommand } from "../../src/cli/shared/self.ts";
+import { commandCall, Replica } from "../../src/cli/sim/replica.ts";
+import { collection, machine } from "../../src/machine/machine.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
-import { longTest, repeatedTest } from "../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../permissions.ts";
 import { withFiles } from "./user_files.ts";
 
 type Waits = Record<string, { runs: number[]; ms: number }>;
@@ -61,4 +63,23 @@ longTest("a pause during a command changes neither the dry run nor a storm", asy
 
 repeatedTest("a pause during a migration or an index function is not taken for an endless loop", async () => {
   await assertUnchanged({ migration: { runs: [2], ms: 10_000 }, index: { runs: [53], ms: 10_000 } });
+});
+
+systemTest("the dry run repeats an interrupted call on a new machine, whose indexes are whole", () => {
+  let machines = 0;
+  const Notes = machine({
+    name: "notes",
+    collections: { notes: collection<string, number>() },
+    commands: {
+      note({ notes }) {
+        notes.set("machines", machines);
+        if (machines === 1) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+        return notes.get("machines");
+      },
+    },
+  });
+  const replica = new Replica(() => (machines++, new Notes()));
+  const conditions = { state: JSON.stringify(replica.rows), limitMs: 200, seed: 0 };
+  const outcome = replica.applyInTime(commandCall('["note"]'), { instanceNumber: 1, position: 0, now: 0 }, conditions);
+  assertEquals(outcome, { applied: true, result: "2" });
 });

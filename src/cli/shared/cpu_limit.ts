@@ -48,12 +48,13 @@ export function withinCpuTime<T>(
   let idleAttempts = 0;
   for (let timeoutMs = SLACK * limitMs, isRepeat = false;; isRepeat = true) {
     const startMs = cpuMs();
-    const results: T[] = [];
-    const tookMs = runWithin(timeoutMs, () => results.push(run(isRepeat))) ?? Infinity;
+    // A run that ends late waits busily for its interruption, which must not count.
+    const ended: { result: T; endMs: number }[] = [];
+    const tookMs = runWithin(timeoutMs, () => ended.push({ result: run(isRepeat), endMs: cpuMs() })) ?? Infinity;
     // The CPU time is coarse, so it may exceed the elapsed time of a short run.
-    const usedMs = Math.min(cpuMs() - startMs, tookMs);
+    const usedMs = Math.min((ended[0]?.endMs ?? cpuMs()) - startMs, tookMs);
     if (usedMs > limitMs) return null;
-    if (results.length > 0) return results[0]!;
+    if (ended[0] !== undefined) return ended[0].result;
     const isIdle = timeoutMs >= longAttemptMs && usedMs < IDLE_SHARE * timeoutMs;
     if (!isIdle) timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
     else if (++idleAttempts === 2) return null;
