@@ -38,6 +38,12 @@ systemTest("a run that ends in a longer attempt has still exceeded its limit", (
   assertEquals(withinCpuTime(20, run, { cpuMs: () => cpuMs }), null);
 });
 
+systemTest("the wait for a late interruption is not charged to a run that has ended", () => {
+  // It ends between the timeout and the interruption, which comes 50 ms later.
+  const endLate = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 26);
+  assertEquals(withinCpuTime(20, endLate), "timed-out");
+});
+
 systemTest("the CPU time of other threads does not count", async () => {
   const code = "postMessage(0); for (const end = Date.now() + 60_000; Date.now() < end;);";
   const worker = new Worker(`data:text/javascript,${encodeURIComponent(code)}`, { type: "module" });
@@ -48,10 +54,4 @@ systemTest("the CPU time of other threads does not count", async () => {
   } finally {
     worker.terminate();
   }
-});
-
-systemTest("the wait for a late interruption is not charged to a run that has ended", () => {
-  // It ends between the timeout and the interruption, which comes 50 ms later.
-  const endLate = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 26);
-  assertEquals(withinCpuTime(20, endLate), "timed-out");
 });
