@@ -51,12 +51,14 @@ export function interruptionWarning(): string | null {
   if (throwOnInterruption === undefined) return null;
   // The runtime must not be interrupted while it loads its own modules.
   throwOnInterruption(() => {});
-  // This stays false if the timer fires before the loop, as it may on a busy host.
+  // This stays false if the timer fires before the wait, as it may on a busy host.
   let isLost = false;
   globals.run = () => {
     ignoreErrors(() =>
       throwOnInterruption(() => {
-        while (true) isLost = true;
+        isLost = true;
+        // On a busy host, a loop here can run for over a second of CPU time before it is interrupted.
+        Atomics.wait(NEVER_SET, 0, 0);
       })
     );
     isLost = false;
@@ -76,7 +78,7 @@ export function runAsScript(limitMs: number, code: () => number, elapsedMs: () =
   let endsInTime = false;
   setGlobal("run", () => {
     endsInTime = code() < limitMs;
-    // A late script therefore waits for its interruption.
+    // A late script therefore waits for its interruption. It spins, so that the watchdog notices if none comes.
     while (mayBeLate && !endsInTime);
   });
   try {
