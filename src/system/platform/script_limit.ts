@@ -57,7 +57,7 @@ export function interruptionWarning(): string | null {
     ignoreErrors(() =>
       throwOnInterruption(() => {
         isLost = true;
-        // On a busy host, a loop here can run for over a second of CPU time before it is interrupted.
+        // A loop could be interrupted seconds late, if it starts while V8 compiles its function in the background.
         Atomics.wait(NEVER_SET, 0, 0);
       })
     );
