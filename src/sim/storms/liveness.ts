@@ -3,7 +3,7 @@ import { findMaster } from "../faults/targeted_faults.ts";
 import type { RecordedOperation } from "../checkers/history.ts";
 import type { SimClient } from "../world/client.ts";
 import type { Member } from "../../store/members.ts";
-import { APPLICATION, type Datagram } from "../world/datagram.ts";
+import type { Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
 import { CALL_MS, type Host } from "../world/host.ts";
 import { finalDeploys, isMigrationOverQuota, unfinishedMigration } from "../faults/deploys.ts";
@@ -30,7 +30,10 @@ import type { World } from "../world/world.ts";
 /** Time limit for recovery after the last fault, measured on the slowest clock. */
 const RECOVERY_LIMIT_MS = 30_000;
 
-/** Event limit for recovery, which detects a livelock early. Recovery usually takes a few hundred events. */
+/**
+ * This many events without a decision are a livelock, which is reported early. A recovery as a whole has no such limit,
+ * because a storm can leave any amount of work: queued writes, timers that never end, or a new address for every node.
+ */
 const RECOVERY_LIMIT_EVENTS = 10_000;
 
 /** Extra writes that each client must complete if a partial partition persists. */
@@ -75,8 +78,6 @@ export class LivenessPhase implements Scheduler {
   readonly #commands: CustomCommands;
   readonly #statusCheck: StatusCheck;
   #drill: Drill | null = null;
-  /** The event at which a write of the storm's workload was last acknowledged, or a timer proposed. */
-  #backlogEvent = 0;
   /** Set while `#converged` waits for the nodes of a state machine. */
   #instanceToReach: number | null = null;
 
@@ -106,12 +107,11 @@ export class LivenessPhase implements Scheduler {
     const isExcused = () => [...world.hosts.values()].some(isMigrationOverQuota);
     const migration = () => this.subject.earlierBuilds ? unfinishedMigration(this.#healthyHosts()) : null;
     const isOver = () => isExcused() || (this.#driveWrites() && migration() === null && this.#converged());
-    const lastEvent = world.events + RECOVERY_LIMIT_EVENTS;
     const late = this.#runUntil(isOver, RECOVERY_LIMIT_MS + turnAllowanceMs(world));
     // In a partition, a node that has missed the last decision may have to wait for a periodic sync request.
     const syncsLater = () =>
       this.#connected !== null && this.#driveWrites() && migration() === null &&
-      this.#runUntil(isOver, syncAllowanceMs(newestMembers(world).length), lastEvent - world.events) === null;
+      this.#runUntil(isOver, syncAllowanceMs(newestMembers(world).length)) === null;
     if (late !== null && !syncsLater()) {
       const message = this.#driveWrites() ? "the nodes still differ" : "a client has not seen a new value chosen";
       return world.blame({ kind: "liveness", message: `${late} after the last fault ${migration() ?? message}` });
@@ -176,15 +176,19 @@ export class LivenessPhase implements Scheduler {
     const slowest = Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
     const endMs = world.nowMs + limitMs / slowest;
     let lastEvent = world.events + limitEvents;
+    let decided = { count: chainOf(world).decisions.size, atMs: -Infinity };
     while (world.violation === null && !condition()) {
       // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still
       // applies.
       for (const { node } of world.hosts.values()) {
         if (node?.membership.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
-      // Extend the event limit too while the nodes work off the hundreds of writes that a storm can leave queued,
-      // or timers that may never end.
-      lastEvent = Math.max(lastEvent, this.#backlogEvent + limitEvents);
+      // Decisions that take no time do not count, because the time limit would never end them.
+      const count = chainOf(world).decisions.size;
+      if (count !== decided.count && world.nowMs > decided.atMs) {
+        decided = { count, atMs: world.nowMs };
+        lastEvent = world.events + limitEvents;
+      }
       if (world.events > lastEvent) return `${limitEvents} events`;
       const next = this.#queue.nextMs;
       if (next === null || next > endMs) {
@@ -233,7 +237,6 @@ export class LivenessPhase implements Scheduler {
     const { id, type } = datagram;
     this.#statusCheck.observe(datagram);
     this.#drill?.observe(datagram);
-    if (acknowledgesWorkload(datagram) || proposesTimer(datagram)) this.#backlogEvent = this.world.events;
     const slowMs = this.#drill === null ? 0 : this.#drill.delayMs(datagram);
     if (slowMs === null) return this.#schedule({ kind: "drop", datagram: id }, 0);
     this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));
@@ -412,14 +415,4 @@ function canJoinInPartition(world: World, { name, node, founders }: Host): boole
   if (node === null || node.instanceNumber === 0 || node.membership.voter.wasMember) return false;
   return [...founders.keys(), ...node.state.members.names]
     .some((other) => other !== name && world.hosts.get(other)?.up && isConnected(world, name, other));
-}
-
-function acknowledgesWorkload({ to, content }: Datagram): boolean {
-  return to === APPLICATION && content.kind === "responses" &&
-    content.responses.some((response) => response.result === "proposed" && response.outcome === "chosen");
-}
-
-function proposesTimer({ content }: Datagram): boolean {
-  return content.kind === "peer" && content.message.type === "accept" &&
-    (content.message.value.operations ?? []).some(({ session }) => session === undefined);
 }

@@ -134,6 +134,29 @@ longTest("processing a storm's queued writes does not count as a livelock", () =
   assert(events - steps.length > 10_000, `only ${events} events`);
 });
 
+longTest("recording a new address for each of eleven nodes does not count as a livelock", () => {
+  const names = [..."ABCDEFGHIJK"];
+  const steps = (["crash", "move"] as const).flatMap((kind) => names.map((node): Step => ({ kind, node })));
+  const schedule = scheduleOf(steps, "liveness", 0);
+  const hosts = names.map((name, seed) => ({ ...schedule.hosts[0]!, name, seed }));
+  const { violation, events } = replay({ ...schedule, hosts, shortcuts: [] }, {});
+  assertEquals(violation, null);
+  assert(events - steps.length > 10_000, `only ${events} events`);
+});
+
+/** Gets one empty entry after another chosen, and never a client's write. */
+class StarvingNode extends FollowingNode {
+  override nextEntry() {
+    return super.nextEntry() && {};
+  }
+}
+
+longTest("a cluster that keeps deciding must still answer its clients", () => {
+  const schedule = scheduleOf([], "liveness", 0);
+  const { violation } = replay({ ...schedule, shortcuts: ["saves"] }, { nodeClass: StarvingNode });
+  assertEquals(violation?.message, "30 s after the last fault a client has not seen a new value chosen");
+});
+
 /** Node C handles a message only once its peers are two instances further. */
 class TrailingNode extends FollowingNode {
   readonly #held: [from: string, message: PeerMessage, instanceNumber: number][] = [];
