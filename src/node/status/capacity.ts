@@ -175,7 +175,7 @@ interface Shortage {
   readonly next: string;
 }
 
-/** Describes what the node low. Of memory and heap, only the scarcer one matters. */
+/** Describes what the node lacks. Of memory and heap, only the scarcer one matters. */
 export function shortagesOf(name: string, capacity: readonly CapacityReport[] = [], usage?: StoreUsage): Shortage[] {
   const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) =>
     Number(b.level === "warning") - Number(a.level === "warning") || a.limitBytes - b.limitBytes

@@ -3,7 +3,7 @@ import type { NodeOptions } from "../../node/ports.ts";
 import type { MachineState } from "../../machine/run/machine_state.ts";
 import type { NodeClass } from "./host.ts";
 
-/** SpaceGuard for the clients of the liveness phase, but not for two bursts of requests. */
+/** Space for the clients of the liveness phase, but not for two bursts of requests. */
 const CROWDED = { maxSessions: 2, maxActiveSessions: 10 };
 const QUOTA_BYTES = 2000;
 
